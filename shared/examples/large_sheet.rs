@@ -65,8 +65,17 @@ fn main() {
         calculator.follow(ana.workbook(), &typed.changes);
         computed(&calculator);
     });
-    for (name, at) in [("end of chain", "B1"), ("beside it", "C5"), ("its start", "A1")] {
-        let edit = ana.type_into(&sheet, Position::named(at).expect("a cell"), "12").expect("an edit");
+    let in_chain = |dependents: usize| Position { row: chain.saturating_sub(dependents + 1), col: 0 };
+    let beside = Position { row: 4, col: 2 };
+    for (name, at) in [
+        ("beside it", beside),
+        ("10 depend", in_chain(10)),
+        ("1,000 depend", in_chain(1_000)),
+        ("5,000 depend", in_chain(5_000)),
+        ("all depend", in_chain(chain)),
+    ] {
+        let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
+        let edit = ana.type_into(&sheet, at, &text).expect("an edit");
         step(name, || {
             calculator.follow(ana.workbook(), &edit.changes);
             computed(&calculator);

@@ -16,11 +16,11 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::STACK_BYTES;
-use super::computer::{Batch, Computed, Computer};
+use super::computer::{Batch, Computed, Computer, Outcome};
 use super::input::{CellInput, Input, WorkbookInput};
 use super::process::{EngineProcess, ProcessHandle, Program};
 use super::value::{LIMIT_ERROR, Value, Values};
-use crate::document::sheet::{Cell, CellKey, Change, SheetId, Workbook};
+use crate::document::sheet::{Cell, Change, SheetId, Workbook};
 
 /// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
 /// which takes the caller less time.
@@ -80,8 +80,14 @@ impl Calculator {
             computed: Condvar::new(),
             process: ProcessHandle::default(),
         });
-        let worker =
-            Worker { shared: shared.clone(), program, engine: None, workbook: Arc::default(), formulas: 0 };
+        let worker = Worker {
+            shared: shared.clone(),
+            program,
+            engine: None,
+            workbook: Arc::default(),
+            formulas: 0,
+            has_new_formulas: false,
+        };
         let thread = std::thread::Builder::new().name("calculator".to_owned()).stack_size(STACK_BYTES);
         thread.spawn(move || worker.run(&on_values))?;
         Ok(Calculator { shared, handed: 0 })
@@ -166,6 +172,8 @@ struct Worker {
     workbook: Arc<WorkbookInput>,
     /// Number of formulas in it.
     formulas: usize,
+    /// True if the engine got formulas after its workbook.
+    has_new_formulas: bool,
 }
 
 /// The engine has ended, or cannot be started.
@@ -233,7 +241,7 @@ impl Worker {
             self.formulas = self.workbook.formulas().count();
         }
         let workbook = Arc::make_mut(&mut self.workbook);
-        let mut changed = Vec::new();
+        let (mut changed, mut removed) = (Vec::new(), Vec::new());
         for ((id, row, col), input) in edits {
             let mut sheets = workbook.sheets.iter_mut().enumerate();
             let Some((place, sheet)) = sheets.find(|(_, sheet)| sheet.id == id) else { continue };
@@ -243,7 +251,10 @@ impl Worker {
                 input => sheet.cells.insert(position, input.clone()),
             };
             self.formulas += usize::from(input.is_formula());
-            self.formulas -= usize::from(before.is_some_and(|before| before.is_formula()));
+            if before.is_some_and(|before| before.is_formula()) {
+                self.formulas -= 1;
+                removed.extend(sheet.key_at(row, col).map(|key| (id, key)));
+            }
             changed.push((place, CellInput { row, col, input }));
         }
         if self.formulas == 0 {
@@ -256,22 +267,40 @@ impl Worker {
         } else {
             Batch { load: None, edits: changed }
         };
-        match self.ask(batch) {
-            Ok(computed) => Some(self.by_cell(computed?.into_iter())),
+        match self.ask_like_others(batch) {
+            Ok(Outcome { values, is_partial: false }) => Some(self.by_cell(Values::default(), values)),
+            Ok(Outcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
+            Ok(Outcome { values, .. }) => {
+                let mut kept = Values::clone(&self.shared.latest.lock().values);
+                for (sheet, key) in removed {
+                    kept.sheets.entry(sheet).or_default().remove(&key);
+                }
+                Some(self.by_cell(kept, values))
+            }
             Err(Ended) => {
                 self.engine = None;
-                Some(self.by_cell(self.workbook.formulas().map(|(sheet, row, col)| Computed {
-                    sheet,
-                    row,
-                    col,
-                    value: Value::Error(LIMIT_ERROR.to_owned()),
-                })))
+                let error =
+                    |(sheet, row, col)| Computed { sheet, row, col, value: Value::Error(LIMIT_ERROR.into()) };
+                Some(self.by_cell(Values::default(), self.workbook.formulas().map(error)))
             }
         }
     }
 
-    /// Asks the engine for values. Returns `None` if they are still the same.
-    fn ask(&mut self, batch: Batch) -> Result<Option<Vec<Computed>>, Ended> {
+    /// Of two arrays that need the same cell, the engine shows the one that it got first. All people must see
+    /// the same, so it then gets the workbook anew.
+    fn ask_like_others(&mut self, batch: Batch) -> Result<Outcome, Ended> {
+        self.has_new_formulas &= batch.load.is_none();
+        self.has_new_formulas |= batch.edits.iter().any(|(_, cell)| cell.input.is_formula());
+        let outcome = self.ask(batch)?;
+        let is_blocked = |one: &Computed| matches!(&one.value, Value::Error(error) if error == "#SPILL!");
+        if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
+            return self.ask_like_others(Batch { load: Some(self.workbook.clone()), edits: Vec::new() });
+        }
+        Ok(outcome)
+    }
+
+    /// Asks the engine for values.
+    fn ask(&mut self, batch: Batch) -> Result<Outcome, Ended> {
         if self.engine.is_none() {
             self.engine = Some(match &self.program {
                 None => Running::Here(Box::default()),
@@ -293,13 +322,11 @@ impl Worker {
         }
     }
 
-    fn by_cell(&self, computed: impl Iterator<Item = Computed>) -> Values {
-        let mut values = Values::default();
+    fn by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = Computed>) -> Values {
         for Computed { sheet, row, col, value } in computed {
             let Some(sheet) = self.workbook.sheets.get(sheet) else { continue };
-            if let (Some(row), Some(col)) = (sheet.rows.at(row), sheet.cols.at(col)) {
-                let of_sheet = values.sheets.entry(sheet.id.clone()).or_default();
-                of_sheet.insert(CellKey { row, col }, value);
+            if let Some(key) = sheet.key_at(row, col) {
+                values.sheets.entry(sheet.id.clone()).or_default().insert(key, value);
             }
         }
         values

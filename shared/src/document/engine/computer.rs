@@ -19,6 +19,15 @@ pub struct Batch {
     pub edits: Vec<(usize, CellInput)>,
 }
 
+/// Result of one calculation.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Outcome {
+    /// The computed values.
+    pub values: Vec<Computed>,
+    /// True if only the formulas that depend on the edits were computed. The others keep their values.
+    pub is_partial: bool,
+}
+
 /// Value of one formula, or of a cell into which a formula spilled.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Computed {
@@ -39,33 +48,38 @@ pub struct Computer {
     engine: Option<IronCalc>,
     /// Positions of the formulas in each sheet.
     formulas: Vec<BTreeSet<(usize, usize)>>,
+    /// Length of all texts that were returned since everything was computed, bytes.
+    bytes: usize,
 }
 
 impl Computer {
-    /// Applies a batch, and computes all formulas if one of them may have another value. Returns all values,
-    /// or `None` if they are still the same.
-    pub fn compute(&mut self, batch: Batch) -> Result<Option<Vec<Computed>>, EngineFailed> {
-        let mut matters = batch.load.is_some();
+    /// Applies a batch, and computes the formulas that may have another value.
+    pub fn compute(&mut self, batch: Batch) -> Result<Outcome, EngineFailed> {
+        let is_new = batch.load.is_some();
         if let Some(workbook) = batch.load {
             self.load(&workbook)?;
         }
-        let Some(engine) = &mut self.engine else { return Ok(Some(Vec::new())) };
-        for (sheet, cell) in batch.edits {
-            let Some(formulas) = self.formulas.get_mut(sheet) else { continue };
-            let changes_formula = if cell.input.is_formula() {
+        let Some(engine) = &mut self.engine else { return Ok(Outcome::default()) };
+        for (sheet, cell) in &batch.edits {
+            let Some(formulas) = self.formulas.get_mut(*sheet) else { continue };
+            if cell.input.is_formula() {
                 formulas.insert((cell.row, cell.col));
-                true
             } else {
-                formulas.remove(&(cell.row, cell.col))
-            };
-            matters |= changes_formula || engine.reads(sheet, cell.row, cell.col);
-            engine.set(sheet, &cell)?;
+                formulas.remove(&(cell.row, cell.col));
+            }
+            engine.set(*sheet, cell)?;
         }
-        if !matters {
-            return Ok(None);
+        if !is_new
+            && let Some(dependents) = engine.evaluate_dependents(&batch.edits)
+            && let Ok(values) = values(engine, dependents.into_iter(), &mut self.bytes)
+        {
+            return Ok(Outcome { values, is_partial: true });
         }
         engine.evaluate();
-        self.values().map(Some)
+        self.bytes = 0;
+        let sheets = self.formulas.iter().enumerate();
+        let all = sheets.flat_map(|(sheet, cells)| cells.iter().map(move |(row, col)| (sheet, *row, *col)));
+        Ok(Outcome { values: values(engine, all, &mut self.bytes)?, is_partial: false })
     }
 
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed> {
@@ -79,31 +93,32 @@ impl Computer {
         self.engine = Some(engine);
         Ok(())
     }
+}
 
-    fn values(&self) -> Result<Vec<Computed>, EngineFailed> {
-        let mut values = Vec::new();
-        let Some(engine) = &self.engine else { return Ok(values) };
-        let mut bytes = 0usize;
-        for (sheet, formulas) in self.formulas.iter().enumerate() {
-            for (first_row, first_col) in formulas {
-                let (rows, cols) = engine.extent(sheet, *first_row, *first_col);
-                let cells = rows.saturating_mul(cols);
-                let spills = cells <= SPILL_CELLS_MAX && values.len() + cells <= CALCULATED_CELLS_MAX;
-                let (rows, cols) = if spills { (rows, cols) } else { (1, 1) };
-                for row in *first_row..first_row + rows {
-                    for col in *first_col..first_col + cols {
-                        let value = bounded(engine.value(sheet, row, col));
-                        bytes += if let Value::Text(text) = &value { text.len() } else { 0 };
-                        if bytes > CALCULATED_BYTES_MAX {
-                            return Err(EngineFailed("the values of the formulas are too long".to_owned()));
-                        }
-                        values.push(Computed { sheet, row, col, value });
-                    }
+/// Returns the values of these formulas, and adds the length of their texts to `bytes`.
+fn values(
+    engine: &IronCalc,
+    formulas: impl Iterator<Item = (usize, usize, usize)>,
+    bytes: &mut usize,
+) -> Result<Vec<Computed>, EngineFailed> {
+    let mut values = Vec::new();
+    for (sheet, first_row, first_col) in formulas {
+        let (rows, cols) = engine.extent(sheet, first_row, first_col);
+        let cells = rows.saturating_mul(cols);
+        let spills = cells <= SPILL_CELLS_MAX && values.len() + cells <= CALCULATED_CELLS_MAX;
+        let (rows, cols) = if spills { (rows, cols) } else { (1, 1) };
+        for row in first_row..first_row + rows {
+            for col in first_col..first_col + cols {
+                let value = bounded(engine.value(sheet, row, col));
+                *bytes += if let Value::Text(text) = &value { text.len() } else { 0 };
+                if *bytes > CALCULATED_BYTES_MAX {
+                    return Err(EngineFailed("the values of the formulas are too long".to_owned()));
                 }
+                values.push(Computed { sheet, row, col, value });
             }
         }
-        Ok(values)
     }
+    Ok(values)
 }
 
 /// Replaces a text that is too long for a cell by an error.

@@ -86,6 +86,11 @@ impl WorkbookInput {
 }
 
 impl SheetInput {
+    /// Returns the cell at a position.
+    pub(super) fn key_at(&self, row: usize, col: usize) -> Option<CellKey> {
+        Some(CellKey { row: self.rows.at(row)?, col: self.cols.at(col)? })
+    }
+
     fn of(workbook: &Workbook, sheet: &Sheet) -> SheetInput {
         let cells = sheet.cells().filter_map(|(key, cell)| {
             let (row, col) = sheet.position(key)?;

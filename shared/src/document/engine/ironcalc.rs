@@ -7,6 +7,7 @@ use ironcalc_base::cell::CellValue;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, SpillValue};
 
+use super::excerpt::{Excerpt, cell};
 use super::input::{CellInput, Input, WorkbookInput, engine_name};
 use super::reads::Reads;
 use super::rewrite::{Rewriter, has_groups, leaving};
@@ -44,10 +45,23 @@ impl IronCalc {
         Ok(IronCalc { model, rewriter, spills: Vec::new(), reads: Reads::default(), skipped: Vec::new() })
     }
 
-    /// Returns true if the content of this cell may change the value of a formula.
-    pub fn reads(&self, sheet: usize, row: usize, col: usize) -> bool {
-        let (sheet, row, col) = address(sheet, row, col);
-        self.rewriter.reads_used_rows() || self.reads.has(sheet, row, col)
+    /// Computes only the formulas in these cells and those that depend on them, and returns their sheets,
+    /// rows and columns. Returns `None` if all formulas must be computed.
+    pub fn evaluate_dependents(
+        &mut self,
+        edits: &[(usize, CellInput)],
+    ) -> Option<Vec<(usize, usize, usize)>> {
+        if self.rewriter.reads_used_rows() {
+            return None;
+        }
+        let edited = edits.iter().map(|(sheet, cell)| address(*sheet, cell.row, cell.col));
+        let mut formulas = self.reads.dependents(edited.collect())?;
+        formulas.retain(|at| cell(&self.model, *at).is_some_and(|cell| cell.get_formula().is_some()));
+        let excerpt = Excerpt::enter(&mut self.model, &formulas)?;
+        self.evaluate();
+        let places =
+            formulas.iter().map(|(sheet, row, col)| (*sheet as usize, *row as usize - 1, *col as usize - 1));
+        excerpt.leave(&mut self.model, &formulas).then(|| places.collect())
     }
 
     fn put(&mut self, sheet: usize, row: usize, col: usize, input: &Input) -> Result<(), EngineFailed> {
@@ -135,7 +149,7 @@ impl IronCalc {
         let is_single = matches!(cell, Cell::CellFormula { .. });
         match formulas.get(index) {
             Some((formula, _)) if is_single && spills.get(index) == Some(&false) => {
-                self.reads.add(formula, (row, col));
+                self.reads.add(formula, (sheet, row, col));
             }
             // Any cell around it may keep an array from being shown.
             _ => self.reads.add_all(),
@@ -149,8 +163,7 @@ impl IronCalc {
     }
 
     fn cell(&self, sheet: usize, row: usize, col: usize) -> Option<Cell> {
-        let (sheet, row, col) = address(sheet, row, col);
-        self.model.workbook.worksheet(sheet).ok()?.cell(row, col).map(Cow::into_owned)
+        cell(&self.model, address(sheet, row, col)).map(Cow::into_owned)
     }
 }
 
@@ -189,6 +202,10 @@ impl Engine for IronCalc {
     }
 
     fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineFailed> {
+        // A constant would leave the other cells of the array behind, and the engine refuses to change those.
+        if self.extent(sheet, cell.row, cell.col) != (1, 1) {
+            self.put(sheet, cell.row, cell.col, &Input::Nothing)?;
+        }
         self.put(sheet, cell.row, cell.col, &cell.input)
     }
 

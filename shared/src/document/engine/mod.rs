@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`Engine`]: interface of a spreadsheet engine. [`ironcalc`] implements it with ironcalc_base.
-//! - `reads`: cells that formulas read. Only their edits need a calculation.
+//! - `reads`: cells that formulas read. `excerpt`: computes only the formulas that depend on an edit.
 //! - `rewrite`: replaces formulas that ironcalc computes wrongly by equal ones that it computes correctly.
 //! - [`input`]: input of an engine: cells by position, formulas with addresses. [`subtotals`]: the rows that
 //!   `SUBTOTAL` leaves out.
@@ -24,6 +24,7 @@ pub mod choices;
 pub mod clipboard;
 pub mod computer;
 mod conditions;
+mod excerpt;
 pub mod export;
 pub mod filter;
 mod fit;
@@ -78,5 +79,7 @@ pub struct EngineFailed(pub String);
 
 #[cfg(test)]
 mod cases;
+#[cfg(test)]
+mod dependents_tests;
 #[cfg(test)]
 mod tests;

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, setrlimit};
 
 use super::STACK_BYTES;
-use super::computer::{Batch, Computed, Computer};
+use super::computer::{Batch, Computer, Outcome};
 use super::wire;
 use crate::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
 
@@ -77,9 +77,7 @@ pub fn serve_if_asked() -> Option<ExitCode> {
         Box::new(move |bytes| {
             let batch = wire::decode_batch(&bytes).ok()?;
             drop(bytes);
-            let values = computer.compute(batch).ok()?;
-            // Nothing stands for values that are still the same.
-            Some(values.map(|values| wire::encode_values(&values)).unwrap_or_default())
+            Some(wire::encode_values(&computer.compute(batch).ok()?))
         })
     })
 }
@@ -184,15 +182,11 @@ impl EngineProcess {
         Ok(EngineProcess { input, output, handle: handle.clone() })
     }
 
-    /// Sends a batch and waits for the values, or for `None` if they are still the same. The process limits
-    /// its own time. An error means that it is gone.
-    pub fn compute(&mut self, batch: &Batch) -> Result<Option<Vec<Computed>>> {
+    /// Sends a batch and waits for the values. The process limits its own time. An error means that it is
+    /// gone.
+    pub fn compute(&mut self, batch: &Batch) -> Result<Outcome> {
         let values = self.ask(&wire::encode_batch(batch))?;
-        // Even a list without values has a length.
-        if values.is_empty() {
-            return Ok(None);
-        }
-        wire::decode_values(&values).map(Some).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
+        wire::decode_values(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
     }
 
     /// Sends a request and waits for the answer. An error means that the process is gone.

@@ -1,15 +1,26 @@
-//! Cells that formulas read. An edit of any other cell changes no value of a formula, so nothing has to be
-//! computed for it.
+//! Cells that formulas read. After an edit, they tell which formulas may have another value.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use foldhash::fast::FixedState;
 use ironcalc_base::expressions::parser::Node;
 
 use super::rewrite::name_of;
 
 /// Most different areas. To look through more of them would take longer than it saves.
 const AREAS_MAX: usize = 10_000;
+
+/// Most cells of an area that are recorded one by one. So a sum in each row of a long table is no area.
+const SMALL_AREA_CELLS_MAX: usize = 16;
+
+/// Most recorded references, of about 40 bytes each.
+const REFERENCES_MAX: usize = 1 << 21;
+
+/// Most formulas that are computed without the others, and most looks at areas to find them.
+const DEPENDENTS_MAX: usize = 10_000;
+const LOOKS_MAX: usize = 1_000_000;
+
+/// Functions with another value each time.
+const VOLATILE: &str = " TODAY NOW RAND RANDBETWEEN ";
 
 /// Functions that read only the cells in their arguments.
 const PLAIN: &str = " SUM AVERAGE MIN MAX COUNT COUNTA COUNTBLANK PRODUCT MEDIAN LARGE SMALL IF IFERROR IFNA IFS AND OR NOT \
@@ -22,34 +33,65 @@ const PLAIN: &str = " SUM AVERAGE MIN MAX COUNT COUNTA COUNTBLANK PRODUCT MEDIAN
 /// one.
 const MATCHING: &str = " COUNTIF COUNTIFS SUMIF SUMIFS AVERAGEIF AVERAGEIFS MAXIFS MINIFS ";
 
-/// Cells that formulas read. A removed formula still counts, because this costs at most one calculation.
+/// Sheet, row and column, in the engine's positions.
+pub(super) type Address = (u32, i32, i32);
+
+/// Stands for the clock. Volatile functions read it, and every edit changes it.
+const CLOCK: Address = (0, 0, 0);
+
+/// Cells that formulas read. A removed formula still counts, because this only costs time.
 #[derive(Debug, Default)]
 pub(super) struct Reads {
-    /// True if a formula may read any cell, or gives other values each time.
+    /// True if a formula may read any cell.
     any: bool,
-    cells: HashSet<(u32, i32, i32), FixedState>,
-    areas: HashSet<Area, FixedState>,
+    /// Single cells, each with a formula that reads it.
+    cells: BTreeSet<(Address, Address)>,
+    areas: BTreeMap<Area, BTreeSet<Address>>,
+    references: usize,
 }
 
 /// Cells of a sheet, in the engine's positions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-struct Area {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Area {
     sheet: u32,
     first: (i32, i32),
     last: (i32, i32),
 }
 
+impl Area {
+    pub(super) fn len(&self) -> usize {
+        let lines = |first: i32, last: i32| last.abs_diff(first) as usize + 1;
+        lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
+    }
+
+    pub(super) fn cells(self) -> impl Iterator<Item = Address> {
+        let Area { sheet, first, last } = self;
+        (first.0..=last.0).flat_map(move |row| (first.1..=last.1).map(move |col| (sheet, row, col)))
+    }
+
+    fn contains(&self, (sheet, row, col): Address) -> bool {
+        self.sheet == sheet
+            && (self.first.0..=self.last.0).contains(&row)
+            && (self.first.1..=self.last.1).contains(&col)
+    }
+}
+
 impl Reads {
-    /// Returns true if a formula may read this cell.
-    pub(super) fn has(&self, sheet: u32, row: i32, col: i32) -> bool {
-        self.any
-            || self.cells.contains(&(sheet, row, col))
-            || self.areas.iter().any(|area| {
-                let within = |at: i32, first: i32, last: i32| (first..=last).contains(&at);
-                area.sheet == sheet
-                    && within(row, area.first.0, area.last.0)
-                    && within(col, area.first.1, area.last.1)
-            })
+    /// Returns these cells, and all formulas that depend on them. `None` if they are unknown, or too many.
+    pub(super) fn dependents(&self, mut open: Vec<Address>) -> Option<BTreeSet<Address>> {
+        open.push(CLOCK);
+        let mut found: BTreeSet<Address> = open.iter().copied().collect();
+        let mut areas: Vec<_> = self.areas.iter().collect();
+        while let Some(cell) = open.pop() {
+            if self.any || found.len() > DEPENDENTS_MAX || found.len() * areas.len() > LOOKS_MAX {
+                return None;
+            }
+            let of_cell = self.cells.range((cell, CLOCK)..).take_while(|(read, _)| *read == cell);
+            let of_areas = areas.extract_if(.., |(area, _)| area.contains(cell)).flat_map(|(_, all)| all);
+            let readers = of_cell.map(|(_, reader)| reader).chain(of_areas);
+            open.extend(readers.filter(|reader| found.insert(**reader)).take(DEPENDENTS_MAX));
+        }
+        Some(found)
     }
 
     /// Records that a formula may read any cell.
@@ -58,14 +100,25 @@ impl Reads {
     }
 
     /// Adds the cells that the formula in a cell reads.
-    pub(super) fn add(&mut self, formula: &Node, at: (i32, i32)) {
-        if !self.any && (self.part(formula, at).is_none() || self.areas.len() > AREAS_MAX) {
-            self.add_all();
+    pub(super) fn add(&mut self, formula: &Node, at: Address) {
+        let has_room = !self.any && self.areas.len() < AREAS_MAX && self.references < REFERENCES_MAX;
+        let Some(areas) = has_room.then(|| areas(formula, (at.1, at.2))).flatten() else {
+            return self.add_all();
+        };
+        for area in areas {
+            self.references += if area.len() <= SMALL_AREA_CELLS_MAX {
+                area.cells().filter(|cell| self.cells.insert((*cell, at))).count()
+            } else {
+                usize::from(self.areas.entry(area).or_default().insert(at))
+            };
         }
     }
+}
 
-    /// Adds the cells of a part. Returns `None` if they are not known.
-    fn part(&mut self, node: &Node, at: (i32, i32)) -> Option<()> {
+/// Returns the cells that the formula in a cell reads. `None` if they are not known.
+pub(super) fn areas(formula: &Node, at: (i32, i32)) -> Option<Vec<Area>> {
+    let (mut found, mut open) = (Vec::new(), vec![formula]);
+    while let Some(node) = open.pop() {
         match node {
             Node::NumberKind(_)
             | Node::StringKind(_)
@@ -76,48 +129,43 @@ impl Reads {
             | Node::WrongReferenceKind { .. }
             | Node::WrongRangeKind { .. }
             | Node::ParseErrorKind { .. } => {}
-            Node::ReferenceKind { .. } | Node::RangeKind { .. } => self.put(area(node, at)?),
+            Node::ReferenceKind { .. } | Node::RangeKind { .. } => found.push(area(node, at)?),
             Node::OpConcatenateKind { left, right }
             | Node::OpSumKind { left, right, .. }
             | Node::OpProductKind { left, right, .. }
             | Node::OpPowerKind { left, right }
-            | Node::CompareKind { left, right, .. } => {
-                self.part(left, at)?;
-                self.part(right, at)?;
-            }
-            Node::UnaryKind { right, .. } => self.part(right, at)?,
+            | Node::CompareKind { left, right, .. } => open.extend([&**left, &**right]),
+            Node::UnaryKind { right, .. } => open.push(right),
             Node::FunctionKind { args, .. } => {
                 let name = format!(" {} ", name_of(node));
                 if MATCHING.contains(&name) {
-                    let areas = args.iter().filter_map(|arg| area(arg, at));
-                    let size = |area: Area| (area.last.0 - area.first.0, area.last.1 - area.first.1);
-                    let (rows, cols) = areas
-                        .clone()
-                        .map(size)
-                        .fold((0, 0), |most, size| (most.0.max(size.0), most.1.max(size.1)));
-                    for Area { sheet, first, .. } in areas {
-                        let last = (first.0.saturating_add(rows), first.1.saturating_add(cols));
-                        self.put(Area { sheet, first, last });
-                    }
+                    found.extend(matched(name.trim(), args, at)?);
+                } else if VOLATILE.contains(&name) {
+                    let (sheet, row, col) = CLOCK;
+                    found.push(Area { sheet, first: (row, col), last: (row, col) });
                 } else if !PLAIN.contains(&name) {
                     return None;
                 }
-                for arg in args {
-                    self.part(arg, at)?;
-                }
+                open.extend(args);
             }
             _ => return None,
         }
-        Some(())
     }
+    Some(found)
+}
 
-    fn put(&mut self, area: Area) {
-        if area.first == area.last {
-            self.cells.insert((area.sheet, area.first.0, area.first.1));
-        } else {
-            self.areas.insert(area);
-        }
+/// Returns the areas of a function of [`MATCHING`], each as large as the largest. `None` if one is computed.
+fn matched(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<Area>> {
+    let has_values_first = name.ends_with('S') && name != "COUNTIFS";
+    let is_area = |(place, _): &(usize, &Node)| *place == 0 || (place % 2 == 1) == has_values_first;
+    let areas = args.iter().enumerate().filter(is_area).map(|(_, arg)| area(arg, at));
+    let mut areas: Vec<Area> = areas.collect::<Option<_>>()?;
+    let rows = areas.iter().map(|area| area.last.0 - area.first.0).max()?;
+    let cols = areas.iter().map(|area| area.last.1 - area.first.1).max()?;
+    for Area { first, last, .. } in &mut areas {
+        *last = (first.0.saturating_add(rows), first.1.saturating_add(cols));
     }
+    Some(areas)
 }
 
 /// Returns the cells of a reference in the formula of a cell. `None` if the part is none.
@@ -150,86 +198,5 @@ fn area(node: &Node, at: (i32, i32)) -> Option<Area> {
             })
         }
         _ => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-    use std::sync::Arc;
-
-    use proptest::prelude::*;
-
-    use super::super::computer::{Batch, Computer};
-    use super::super::input::{CellInput, Input, SheetInput, WorkbookInput};
-    use super::super::subtotals::Skipped;
-
-    const FORMULAS: [&str; 16] = [
-        "=A1+1",
-        "=B2*A3",
-        "=SUM(A1:B3)",
-        "=SUM(A:A)",
-        "=SUMIF(A1:A4,\">2\",B1)",
-        "=IF(A1>3,B1,C1)&\"x\"",
-        "=VLOOKUP(3,A1:B4,2,FALSE)",
-        "=COUNTIF(RustiDocs_1!A1:A3,3)",
-        "=RustiDocs_1!B2",
-        "=INDIRECT(\"A\"&B1)",
-        "=OFFSET(A1,1,1)",
-        "=A1:A2*2",
-        "=A1:INDEX(A1:A4,B1)",
-        "=ROUND(C4/3,2)",
-        "=INDEX(A1:B4,2,2)",
-        "=D4",
-    ];
-
-    fn input() -> impl Strategy<Value = Input> {
-        prop_oneof![
-            2 => Just(Input::Nothing),
-            4 => (0..5u8).prop_map(|number| Input::Number(number.into())),
-            3 => (0..FORMULAS.len()).prop_map(|n| Input::Formula(FORMULAS[n].into())),
-        ]
-    }
-
-    /// Two empty sheets.
-    fn workbook() -> Batch {
-        let sheet = || SheetInput {
-            id: "".into(),
-            name: "".into(),
-            cells: BTreeMap::new(),
-            skipped: Skipped::default(),
-            rows: Arc::default(),
-            cols: Arc::default(),
-        };
-        let workbook = WorkbookInput { sheets: vec![sheet(), sheet()], names: Vec::new() };
-        Batch { load: Some(Arc::new(workbook)), edits: Vec::new() }
-    }
-
-    /// A formula that no other one reads. Typing it computes everything.
-    fn formula_beside() -> (usize, CellInput) {
-        (1, CellInput { row: 50, col: 50, input: Input::Formula("=1".into()) })
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(40))]
-        #[test]
-        fn values_are_the_same_as_if_everything_were_computed_each_time(
-            edits in proptest::collection::vec((0..2usize, 0..5usize, 0..4usize, input()), 1..25),
-        ) {
-            let compute = |computer: &mut Computer, edits| {
-                computer.compute(Batch { load: None, edits }).unwrap()
-            };
-            let (mut computer, mut thorough) = (Computer::default(), Computer::default());
-            for computer in [&mut computer, &mut thorough] {
-                computer.compute(workbook()).unwrap();
-            }
-            let mut values = compute(&mut computer, vec![formula_beside()]).unwrap();
-            for (sheet, row, col, input) in edits {
-                let edit = (sheet, CellInput { row, col, input });
-                values = compute(&mut computer, vec![edit.clone()]).unwrap_or(values);
-                let all = compute(&mut thorough, vec![edit.clone(), formula_beside()]);
-                prop_assert_eq!(Some(&values), all.as_ref(), "after {:?}", edit);
-            }
-        }
     }
 }

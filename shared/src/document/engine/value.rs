@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 
+use crate::document::sheet::cell_map::CellMap;
 use crate::document::sheet::plain::{self, Origin};
 use crate::document::sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 
@@ -66,7 +67,7 @@ impl Value {
 /// Values of all formulas of a workbook. They are stored by cell, so they stay valid if cells move.
 #[derive(Debug, Clone, Default)]
 pub struct Values {
-    pub(super) sheets: HashMap<SheetId, HashMap<CellKey, Value, FixedState>, FixedState>,
+    pub(super) sheets: HashMap<SheetId, CellMap<Value>, FixedState>,
     /// Number of workbooks and edits that these values include.
     pub(super) generation: u64,
 }
@@ -80,14 +81,13 @@ impl Values {
 
     /// Returns the cells of a sheet with computed values, in no particular order.
     pub fn cells(&self, sheet: &str) -> impl Iterator<Item = CellKey> {
-        self.sheets.get(sheet).into_iter().flat_map(|values| values.keys().copied())
+        self.sheets.get(sheet).into_iter().flat_map(CellMap::keys)
     }
 
     /// Returns the cells of a sheet whose computed values are not as they were in `before`.
     pub fn changed_since(&self, before: &Values, sheet: &str) -> Vec<CellKey> {
-        let is_new = |cell: &CellKey| self.of_formula(sheet, *cell) != before.of_formula(sheet, *cell);
-        let gone = before.cells(sheet).filter(|cell| self.of_formula(sheet, *cell).is_none());
-        self.cells(sheet).filter(is_new).chain(gone).collect()
+        let none = CellMap::default();
+        self.sheets.get(sheet).unwrap_or(&none).differences(before.sheets.get(sheet).unwrap_or(&none))
     }
 
     /// Returns the value of a cell. A formula that is not computed yet counts as empty.

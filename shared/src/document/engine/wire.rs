@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::computer::{Batch, Computed};
+use super::computer::{Batch, Computed, Outcome};
 use super::input::{CellInput, Input, SheetInput, WorkbookInput};
 use super::subtotals::Skipped;
 use super::value::Value;
@@ -71,8 +71,8 @@ pub fn decode_batch(bytes: &[u8]) -> Result<Batch, BadEncoding> {
 }
 
 /// Encodes values.
-pub fn encode_values(values: &[Computed]) -> Vec<u8> {
-    let mut out = Vec::new();
+pub fn encode_values(Outcome { values, is_partial }: &Outcome) -> Vec<u8> {
+    let mut out = vec![u8::from(*is_partial)];
     write_size(&mut out, values.len());
     for Computed { sheet, row, col, value } in values {
         write_size(&mut out, *sheet);
@@ -90,8 +90,9 @@ pub fn encode_values(values: &[Computed]) -> Vec<u8> {
 }
 
 /// Decodes values.
-pub fn decode_values(bytes: &[u8]) -> Result<Vec<Computed>, BadEncoding> {
+pub fn decode_values(bytes: &[u8]) -> Result<Outcome, BadEncoding> {
     let mut reader = Reader::new(bytes);
+    let is_partial = reader.byte()? == 1;
     let values = (0..reader.count(4)?).map(|_| {
         let sheet = read_size(&mut reader)?;
         let (row, col) = (read_size(&mut reader)?, read_size(&mut reader)?);
@@ -106,7 +107,7 @@ pub fn decode_values(bytes: &[u8]) -> Result<Vec<Computed>, BadEncoding> {
         };
         Ok(Computed { sheet, row, col, value })
     });
-    values.collect()
+    Ok(Outcome { values: values.collect::<Result<_, _>>()?, is_partial })
 }
 
 fn read_workbook(reader: &mut Reader<'_>) -> Result<WorkbookInput, BadEncoding> {
@@ -230,7 +231,8 @@ mod tests {
             ];
             let values: Vec<Computed> =
                 values.into_iter().map(|value| Computed { sheet: 1, row, col: 700, value }).collect();
-            prop_assert_eq!(decode_values(&encode_values(&values)), Ok(values));
+            let outcome = Outcome { values, is_partial: row % 2 == 0 };
+            prop_assert_eq!(decode_values(&encode_values(&outcome)), Ok(outcome));
         }
 
         #[test]

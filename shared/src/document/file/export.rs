@@ -5,7 +5,7 @@ use std::thread;
 
 use super::losses::{Losses, Lost};
 use super::{FileError, Format, xlsx};
-use crate::document::engine::computer::{Batch, Computed, Computer};
+use crate::document::engine::computer::{Batch, Computed, Computer, Outcome};
 use crate::document::engine::export::to_csv;
 use crate::document::engine::input::{Input, WorkbookInput};
 use crate::document::engine::process::{EngineProcess, ProcessHandle};
@@ -76,7 +76,7 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileEr
         return Ok(areas);
     }
     let input = Arc::new(WorkbookInput::of(workbook));
-    for Computed { sheet, row, col, .. } in compute(&input).ok_or(FileError::Limit)? {
+    for Computed { sheet, row, col, .. } in compute(&input).ok_or(FileError::Limit)?.values {
         let Some((cells, areas)) = input.sheets.get(sheet).zip(areas.get_mut(sheet)) else { continue };
         // The cells of an area come one after the other. The first one has the formula.
         match areas.last_mut() {
@@ -90,11 +90,11 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileEr
     Ok(areas)
 }
 
-fn compute(workbook: &Arc<WorkbookInput>) -> Option<Vec<Computed>> {
+fn compute(workbook: &Arc<WorkbookInput>) -> Option<Outcome> {
     let batch = Batch { load: Some(workbook.clone()), edits: Vec::new() };
     if let Some(program) = Program::own() {
-        return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok()?;
+        return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok();
     }
     let engine = thread::Builder::new().stack_size(STACK_BYTES);
-    engine.spawn(move || Computer::default().compute(batch)).ok()?.join().ok()?.ok()?
+    engine.spawn(move || Computer::default().compute(batch)).ok()?.join().ok()?.ok()
 }

@@ -1,4 +1,4 @@
-//! Values of cells: their contents, or their styles.
+//! Values of cells: their contents, their styles, or the results of their formulas.
 //!
 //! They lie in blocks of 64 rows of one column, so that a value needs little more than its own size. A copy
 //! of the map shares all blocks, and a change copies one of them. So another thread can get a large sheet at
@@ -23,7 +23,7 @@ const ROWS: Line = u64::BITS;
 
 /// Values by cell.
 #[derive(Debug, Clone)]
-pub(super) struct CellMap<T> {
+pub(in crate::document) struct CellMap<T> {
     /// Blocks by their first row and their column.
     blocks: BTreeMap<(Line, Line), Arc<Block<T>>>,
     len: usize,
@@ -46,6 +46,10 @@ impl<T> Block<T> {
             left &= left.wrapping_sub(1);
             (row < ROWS).then_some(row)
         })
+    }
+
+    fn get(&self, bit: u64) -> Option<&T> {
+        self.values.get(self.before(bit)).filter(|_| self.filled & bit != 0)
     }
 
     /// Returns the number of values before a row.
@@ -72,10 +76,9 @@ impl<T> CellMap<T> {
     }
 
     /// Returns the value of a cell.
-    pub(super) fn get(&self, key: &CellKey) -> Option<&T> {
+    pub(in crate::document) fn get(&self, key: &CellKey) -> Option<&T> {
         let (place, bit) = place(*key);
-        let block = self.blocks.get(&place).filter(|block| block.filled & bit != 0)?;
-        block.values.get(block.before(bit))
+        self.blocks.get(&place)?.get(bit)
     }
 
     /// Returns true if the cell has a value.
@@ -93,7 +96,7 @@ impl<T> CellMap<T> {
     }
 
     /// Returns the cells with values, in the same order.
-    pub(super) fn keys(&self) -> impl Iterator<Item = CellKey> {
+    pub(in crate::document) fn keys(&self) -> impl Iterator<Item = CellKey> {
         self.iter().map(|(key, _)| key)
     }
 
@@ -121,9 +124,29 @@ impl<T> CellMap<T> {
     }
 }
 
+#[cfg(any(test, feature = "calc"))]
+impl<T: PartialEq> CellMap<T> {
+    /// Returns the cells with another value in another map. Blocks that both share are not looked at.
+    pub(in crate::document) fn differences(&self, other: &CellMap<T>) -> Vec<CellKey> {
+        let only_there = other.blocks.keys().filter(|place| !self.blocks.contains_key(place));
+        let mut found = Vec::new();
+        for place @ (first, col) in self.blocks.keys().chain(only_there) {
+            let blocks = [self, other].map(|map| map.blocks.get(place));
+            if !matches!(blocks, [Some(one), Some(other)] if Arc::ptr_eq(one, other)) {
+                let differs = |row: &Line| {
+                    let [one, other] = blocks.map(|block| block?.get(1 << row));
+                    one != other
+                };
+                found.extend((0..ROWS).filter(differs).map(|row| CellKey { row: first + row, col: *col }));
+            }
+        }
+        found
+    }
+}
+
 impl<T: Clone> CellMap<T> {
     /// Sets the value of a cell.
-    pub(super) fn insert(&mut self, key: CellKey, value: T) {
+    pub(in crate::document) fn insert(&mut self, key: CellKey, value: T) {
         let (place, bit) = place(key);
         let block = self.blocks.entry(place);
         let block = block.or_insert_with(|| Arc::new(Block { filled: 0, values: Vec::new() }));
@@ -139,7 +162,7 @@ impl<T: Clone> CellMap<T> {
     }
 
     /// Removes the value of a cell.
-    pub(super) fn remove(&mut self, key: &CellKey) {
+    pub(in crate::document) fn remove(&mut self, key: &CellKey) {
         let (place, bit) = place(*key);
         let Some(block) = self.blocks.get_mut(&place).filter(|block| block.filled & bit != 0) else { return };
         self.len -= 1;
@@ -183,6 +206,11 @@ mod tests {
                     }
                 }
                 prop_assert_eq!(map.get(&key), plain.get(&key));
+            }
+            if let Some((copy, before)) = &copies {
+                let keys = plain.keys().chain(before.keys()).filter(|key| plain.get(key) != before.get(key));
+                let found = std::collections::BTreeSet::from_iter(map.differences(copy));
+                prop_assert_eq!(found, keys.copied().collect());
             }
             for (map, plain) in copies.into_iter().chain([(map, plain)]) {
                 prop_assert_eq!(map.len(), plain.len());

@@ -50,7 +50,7 @@ mod authors;
 #[cfg(feature = "files")]
 pub mod book;
 pub mod cell;
-mod cell_map;
+pub(in crate::document) mod cell_map;
 pub mod changes;
 pub mod chart;
 pub mod choices;
