@@ -18,9 +18,9 @@ fn two_people_see_each_others_letters_names_and_that_all_is_saved() {
         window.wait_says("4 words · 1 line");
     }
 
-    // Undo takes back only the person's own edits.
+    // Undo takes back the person's own last word.
     ana.presses(&["ctrl+z"]);
-    ben.wait_text(" is green.");
+    ben.wait_text("The  is green.");
     ana.presses(&["ctrl+shift+z"]);
     ben.wait_text("The garden is green.");
     ana.wait_text("The garden is green.");

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shared::document::engine::clipboard::Copied;
 use shared::document::engine::{Calculator, Values};
-use shared::document::sheet::changes::REORDERED;
+use shared::document::sheet::changes::{PARTIAL, REORDERED};
 use shared::document::sheet::{Author, CellKey, Change, Edit, EditError, Position, Sheet, SheetId};
 use shared::document::{BadUpdate, SheetDocument};
 use shared::limits::{DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
@@ -357,6 +357,9 @@ impl Live {
         self.bytes += edit.updates.iter().map(Vec::len).sum::<usize>();
         self.edits.extend(edit.updates.into_iter().map(Bytes::from));
         self.changed(&edit.changes);
+        if let Some(viewer) = self.viewers.get_mut(&from).filter(|_| edit.is_partial) {
+            viewer.tell(Note { n: 0, code: "partial", words: PARTIAL.to_owned() });
+        }
         Ok(())
     }
 

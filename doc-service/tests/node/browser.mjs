@@ -68,21 +68,22 @@ const requests = {
     return await text(ana)
   },
 
-  /** Undo takes back one's own edits only. */
+  /** Undo takes back one's own last word only. */
   async undoOwn () {
     const before = await text(ana)
     await ana.keyboard.press('Control+End')
-    await ana.waitForTimeout(600) // A pause ends the undo step of Yjs.
-    await ana.keyboard.type('!')
+    await ana.keyboard.type(' one two!')
     await until('Ben sees it', async () => (await text(ben)).endsWith('!'))
+    await ben.keyboard.press('Control+End')
     await ben.keyboard.type('?')
     await until('Ana sees it', async () => (await text(ana)).includes('?'))
     await ana.keyboard.press('Control+z')
     await until('only her own is gone', async () => {
       const now = await text(ana)
-      return (!now.includes('!') && now.includes('?')) || now
+      return now === `${before} one ?` || now
     })
-    await ben.keyboard.press('Backspace')
+    await until('Ben sees that', async () => !(await text(ben)).includes('two!'))
+    for (const _ of ' one ?') await ben.keyboard.press('Backspace')
     await until('both are as before', async () => (await text(ana)) === before && (await text(ben)) === before)
   },
 

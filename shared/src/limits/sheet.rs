@@ -57,6 +57,9 @@ pub const SHEET_TAKEN_FORMATS_MAX: usize = 20_000;
 /// Most merged areas of a sheet. Others are shown as single cells.
 pub const SHEET_MERGES_MAX: usize = 10_000;
 
+/// Most cells that are merged into one. Each of them gets a style when the merged cell is formatted.
+pub const MERGED_CELLS_MAX: usize = 100_000;
+
 /// Most cells whose rows get as high as their texts when these are wrapped.
 pub const SHEET_FITTED_CELLS_MAX: usize = 10_000;
 
@@ -112,8 +115,11 @@ pub const CHART_KEPT_BYTES_MAX: usize = 4 * CHART_FRAME_BYTES_TARGET;
 /// Most such pictures: all of a sheet, light and dark.
 pub const CHART_KEPT_MAX: usize = 2 * SHEET_CHARTS_MAX;
 
-/// Most steps that one person can undo in a sheet. With more, all earlier ones are forgotten.
+/// Most steps that one person can undo in a document. With more, the oldest are forgotten.
 pub const UNDO_STEPS_MAX: usize = 10_000;
+
+/// Most cells, styles and other entries in these steps together. The last step is always kept.
+pub const UNDO_ENTRIES_MAX: usize = 2 * SHEET_CELLS_MAX;
 
 /// Most sheets that the document service shows to browsers at the same time. Each has a replica, and a
 /// process while it has formulas.
@@ -204,3 +210,6 @@ pub const FILE_SECONDS_MAX: u64 = 20;
 
 /// Most merged areas in one sheet of a file.
 pub const FILE_MERGES_MAX: usize = 10_000;
+
+/// Most levels of XML in a chart, a note or a rule of a file.
+pub const FILE_NESTING_MAX: usize = 64;

@@ -34,6 +34,7 @@ use shared::document::SheetDocument;
 use shared::document::engine::clipboard::Copied;
 use shared::document::engine::{Calculator, Values};
 use shared::document::guard;
+use shared::document::sheet::changes::PARTIAL;
 use shared::document::sheet::{CellKey, Change, Edit, OwnFilters, Sheet, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
@@ -319,6 +320,9 @@ impl Binding {
             (self.report)(BindingEvent::Ended);
         }
         self.show(&edit.changes);
+        if edit.is_partial {
+            (self.report)(BindingEvent::Message(PARTIAL.into()));
+        }
         (self.report)(BindingEvent::Changed);
     }
 }

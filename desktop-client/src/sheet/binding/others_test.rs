@@ -103,3 +103,18 @@ fn a_strangers_selection_is_never_trusted() {
         assert_eq!(drawn(&fixture), []);
     });
 }
+
+#[test]
+fn undo_says_that_it_leaves_what_another_has_typed_since() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.types("A1", "Ana");
+        fixture.tells();
+        fixture.ben_types("A1", "Ben");
+        fixture.hears();
+        fixture.binding.undo();
+        fixture.binding.wait();
+        assert_eq!(fixture.text("A1"), "Ben");
+        assert_eq!(fixture.told(), [shared::document::sheet::changes::PARTIAL]);
+    });
+}

@@ -16,6 +16,7 @@ import { codeLines } from './code-lines'
 import * as formats from './formats'
 import type { Form } from './languages'
 import { markdown } from './markdown'
+import { undoByWords } from './undo'
 
 /** Colours and weights are in `style/text.css`. */
 const highlighting = HighlightStyle.define([
@@ -75,6 +76,7 @@ export class Editor {
           EditorView.domEventHandlers({ beforeinput: replaceLines }),
           EditorState.phrases.of(words.editor),
           EditorState.allowMultipleSelections.of(true),
+          undoByWords(this.undoManager),
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
           carets(text, awareness),

@@ -4,7 +4,6 @@ use yrs::updates::decoder::Decode;
 use yrs::{Doc, ReadTxn, TransactionMut};
 
 use super::super::Kind;
-use super::super::update::walk::{Id, Parent};
 use super::super::update::wrap::{unwrap, wrap};
 use super::super::update::{BadUpdate, Bounds, MisplacedEdits, Update, Waits};
 use super::engine::{self, Broken};
@@ -189,15 +188,6 @@ impl Document {
         self.structure.clock(client)
     }
 
-    /// Returns all edits of a key of a type, as runs of one client. Most of them are deleted.
-    pub(in crate::document) fn list(
-        &self,
-        parent: Parent<'_>,
-        key: Option<&str>,
-    ) -> impl Iterator<Item = (Id, u32)> {
-        self.structure.list(parent, key)
-    }
-
     /// Returns the update that a peer with the state vector `known` lacks.
     pub fn encode_since(&self, known: &StateVector) -> Result<Vec<u8>, Broken> {
         self.usable()?;
@@ -242,23 +232,23 @@ impl Document {
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
     ) -> Result<(T, Option<Vec<u8>>), Broken> {
-        self.edit_as(engine::LOCAL, change)
-    }
-
-    /// Like [`Document::edit`], with an origin of its own for the undo manager.
-    pub(crate) fn edit_as<T>(
-        &mut self,
-        origin: &str,
-        change: impl FnOnce(&mut TransactionMut<'_>) -> T,
-    ) -> Result<(T, Option<Vec<u8>>), Broken> {
         self.usable()?;
-        let outcome = engine::transact(&self.doc, origin, |txn| {
+        let outcome = engine::transact(&self.doc, engine::LOCAL, |txn| {
             let result = change(txn);
             (result, txn.has_changes().then(|| txn.encode_update_v1()))
         });
         let (result, update) = outcome.inspect_err(|_| self.broken = true)?;
         let update = update.map(|update| self.note(update)).transpose()?;
         Ok((result, update))
+    }
+
+    /// Applies an update that is part of a local edit. Updates that wait for it go on waiting until the next
+    /// one arrives, so that nothing else changes in the middle of the edit.
+    pub(crate) fn apply_own(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+        let mut decoded = Vec::new();
+        self.admit(update, &mut { Bounds::MESSAGE }, &mut decoded)?;
+        self.edited = true;
+        self.merge(decoded)
     }
 
     /// Records a local change that was not made by [`Document::edit`], such as one by the undo manager.

@@ -7,6 +7,9 @@ use super::workbook::SheetId;
 pub const REORDERED: &str = "Two people sorted or moved the same lines at the same time. \
                              Check that sums still have all their cells.";
 
+/// Words for [`Edit::is_partial`].
+pub const PARTIAL: &str = "Somebody else has worked on this since. That part stays as it is.";
+
 /// One change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
@@ -45,6 +48,8 @@ pub struct Edit {
     pub updates: Vec<Vec<u8>>,
     /// Changes for the grid and the engine.
     pub changes: Vec<Change>,
+    /// True if undo or redo has left something as it is, because others have worked on it since.
+    pub is_partial: bool,
 }
 
 impl Edit {

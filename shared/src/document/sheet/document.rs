@@ -1,12 +1,14 @@
 //! A sheet document as a window or a service uses it. Its workbook follows every change.
 
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::authors::{Author, Authors};
 use super::changes::{Change, Edit};
 use super::entry::InputContext;
 use super::genesis::genesis;
-use super::lines::Line;
+use super::history::{Author, History};
 use super::observed::{self, Others, Sink};
 use super::workbook::Workbook;
 use super::{CHOICES, NAMES, NOTES, SHEETS};
@@ -26,7 +28,7 @@ pub struct SheetDocument {
     others: Others,
     pub(super) workbook: Workbook,
     touched: Sink,
-    authors: Authors,
+    pub(super) history: Arc<Mutex<History>>,
 }
 
 impl SheetDocument {
@@ -52,9 +54,10 @@ impl SheetDocument {
         };
         let workbook = Workbook::read(&document).map_err(broken)?;
         let touched = observed::observe(&sheets, &others);
-        let authors = Authors::new(&document, &sheets, &others);
+        let roots = [NAMES, NOTES, CHOICES].into_iter().zip(&others);
+        let history = History::observe(roots.chain([(SHEETS, &sheets)]));
         let [names, notes, choices] = others.clone();
-        Ok(SheetDocument { document, sheets, names, notes, choices, others, workbook, touched, authors })
+        Ok(SheetDocument { document, sheets, names, notes, choices, others, workbook, touched, history })
     }
 
     /// Returns the underlying document.
@@ -76,48 +79,46 @@ impl SheetDocument {
     pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Change>, Vec<Result<Applied, BadUpdate>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
-            self.authors.abandon();
             return (Vec::new(), results);
         }
-        (self.follow().unwrap_or_default(), results)
+        let changes = self.follow().unwrap_or_default();
+        for change in &changes {
+            if let Change::Reordered(sheet) = change {
+                self.history.lock().reordered_twice(sheet);
+            }
+        }
+        (changes, results)
     }
 
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
     /// service has one for each person in a browser.
     pub fn act_for(&mut self, author: Author) {
-        self.authors.turn_to(author, &self.document, &self.sheets, &self.others);
+        let mut history = self.history.lock();
+        history.end_step();
+        history.author = author;
     }
 
     /// Returns two flags for an author: undo is possible, redo is possible.
     pub fn undo_state(&self, author: Author) -> (bool, bool) {
-        let can = |direction| self.authors.undo_of(author).is_some_and(|undo| undo.can(direction));
+        let can = |direction| self.history.lock().can(author, direction);
         (can(Direction::Undo), can(Direction::Redo))
     }
 
     /// Forgets the edits that an author could undo.
     pub fn forget_author(&mut self, author: Author) {
-        self.act_for(Author::default());
-        self.authors.forget(author);
-    }
-
-    /// Undoes the last of the author's own edits.
-    pub fn undo(&mut self) -> Result<Edit, Broken> {
-        self.go(Direction::Undo)
-    }
-
-    /// Redoes the last undone edit.
-    pub fn redo(&mut self) -> Result<Edit, Broken> {
-        self.go(Direction::Redo)
+        self.history.lock().forget(author);
     }
 
     /// Returns true if there is an edit to undo.
     pub fn can_undo(&self) -> bool {
-        self.authors.undo().can(Direction::Undo)
+        let history = self.history.lock();
+        history.can(history.author, Direction::Undo)
     }
 
     /// Returns true if there is an edit to redo.
     pub fn can_redo(&self) -> bool {
-        self.authors.undo().can(Direction::Redo)
+        let history = self.history.lock();
+        history.can(history.author, Direction::Redo)
     }
 
     /// Changes the document. The results are added to `edit`, which may have earlier changes of the same
@@ -128,8 +129,7 @@ impl SheetDocument {
         change: impl FnOnce(&mut TransactionMut<'_>, &MapRef),
     ) -> Result<(), Broken> {
         let sheets = &self.sheets;
-        let outcome = self.document.edit_as(self.authors.origin(), |txn| change(txn, sheets));
-        let ((), update) = outcome.inspect_err(|_| self.authors.abandon())?;
+        let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
         edit.updates.extend(update);
         edit.changes.extend(self.follow()?);
         Ok(())
@@ -137,35 +137,20 @@ impl SheetDocument {
 
     /// Starts a new edit, which is a new step of undo.
     pub(super) fn begin(&mut self) -> Edit {
-        self.authors.undo_mut().end_step();
+        self.history.lock().end_step();
         Edit::default()
     }
 
-    /// Starts a new edit that sorts rows in these columns.
-    pub(super) fn begin_sort(&mut self, cols: (Line, Line)) -> Edit {
-        let edit = self.begin();
-        self.authors.undo().note_sort(cols);
-        edit
+    /// Makes edits that nobody can undo.
+    pub(super) fn without_history<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
+        self.history.lock().is_paused = true;
+        let outcome = edit(self);
+        self.history.lock().is_paused = false;
+        outcome
     }
 
-    fn go(&mut self, direction: Direction) -> Result<Edit, Broken> {
-        // Only sorting keeps ranges in their places. Otherwise they follow their rows.
-        let sorted = self.authors.undo().sorted(direction);
-        let before = if sorted.is_some() { self.before_undo() } else { Vec::new() };
-        let (contents, steps) = (self.contents(), self.authors.undo().steps(direction));
-        let outcome = self.authors.undo_mut().go(direction, &mut self.document);
-        let update = outcome.inspect_err(|_| self.authors.abandon())?;
-        let mut edit = Edit { updates: update.into_iter().collect(), changes: self.follow()? };
-        // Steps that would change nothing were left out. They came before this one.
-        let step = steps.get(self.authors.undo().count(direction));
-        self.authors.set_nobody(true);
-        let cleared = step.map_or(Ok(()), |step| self.clear_again(&mut edit, step, &contents));
-        let kept = cleared.and_then(|()| self.keep_ranges(&mut edit, &before, sorted));
-        self.authors.set_nobody(false);
-        kept.map(|()| edit)
-    }
-
-    fn follow(&mut self) -> Result<Vec<Change>, Broken> {
+    /// Updates the workbook after a transaction.
+    pub(super) fn follow(&mut self) -> Result<Vec<Change>, Broken> {
         let touched = std::mem::take(&mut *self.touched.lock());
         let (sheets, others, workbook) = (&self.sheets, &self.others, &mut self.workbook);
         self.document.read(|txn| touched.read(txn, sheets, others, workbook))

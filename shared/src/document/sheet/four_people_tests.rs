@@ -172,6 +172,8 @@ fn on_lines() -> impl Strategy<Value = Action> {
         4 => lines().prop_map(Action::Delete),
         2 => lines().prop_map(Action::Hide),
         1 => lines().prop_map(Action::Show),
+        2 => (lines(), prop::bool::weighted(0.7)).prop_map(|(lines, grouped)| Action::Group(lines, grouped)),
+        1 => (lines(), any::<bool>()).prop_map(|(lines, collapsed)| Action::Collapse(lines, collapsed)),
         1 => (lines(), 10.0..90.0f64).prop_map(|(lines, pixels)| Action::Resize(lines, pixels)),
         4 => (lines(), row()).prop_map(|(lines, to)| Action::Move(lines, to)),
         2 => (axis(), 0..4usize).prop_map(|(axis, count)| Action::Freeze(axis, count)),
@@ -395,8 +397,6 @@ fn people_work(steps: Vec<Step>) {
             Step::Acts(person, sheet, act, again) => {
                 let from = REPLICAS[person];
                 let here = &mut all[from];
-                // Updates of others that wait for an edit would arrive together with it.
-                let again = again && here.document.document().waiting().count() == 0;
                 let before = again.then(|| seen(&here.document));
                 let mut updates = here.act(person, sheet, &act);
                 if let Some(before) = before.filter(|_| !matches!(act, Act::Undo | Act::Redo)) {
@@ -470,4 +470,24 @@ proptest! {
     #![proptest_config(config(3))]
     #[test]
     fn four_people_who_do_everything_at_once_see_the_same_3(steps in round()) { people_work(steps); }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: cases(20, 1_000), ..config(4) })]
+    #[test]
+    fn one_person_undoes_and_redoes_every_action(acts in prop::collection::vec((any::<Index>(), act()), 30)) {
+        let mut document = SheetDocument::new(1).unwrap();
+        let mut states = vec![seen(&document)];
+        for (sheet, act) in acts.iter().filter(|(_, act)| !matches!(act, Act::Undo | Act::Redo)) {
+            if perform(&mut document, *sheet, act).is_ok_and(|edit| !edit.updates.is_empty()) {
+                states.push(seen(&document));
+            }
+        }
+        let back = states.iter().rev().skip(1).map(|state| (Act::Undo, state));
+        let forth = states.iter().skip(1).map(|state| (Act::Redo, state));
+        for (act, state) in back.clone().chain(forth).chain(back) {
+            assert!(!perform(&mut document, acts[0].0, &act).unwrap().is_partial);
+            assert_same(&seen(&document), state, &format!("{act:?}"));
+        }
+    }
 }

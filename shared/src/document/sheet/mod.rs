@@ -23,7 +23,7 @@
 //! # Layout
 //!
 //! - [`SheetDocument`]: the document as a window or a service uses it. `edit`: operations on it. `area`:
-//!   cells by their positions. `authors`: the people who edit through one replica.
+//!   cells by their positions. `history`: the steps that people can undo.
 //! - [`action`]: what people do with a sheet. [`selection`]: the selected cells. `cursor`: the same for the
 //!   others.
 //! - [`workbook`]: the data of a document: sheets, lines, cells. [`lines`]: rows or columns. `order`: their
@@ -46,7 +46,6 @@
 
 pub mod action;
 mod area;
-mod authors;
 #[cfg(feature = "files")]
 pub mod book;
 pub mod cell;
@@ -63,6 +62,7 @@ pub mod filter;
 pub mod format;
 pub mod genesis;
 mod growth;
+mod history;
 pub mod json;
 pub mod lines;
 pub mod locale;
@@ -87,7 +87,6 @@ pub mod workbook;
 pub use super::roots::{CHOICES, NAMES, NOTES, SHEETS};
 pub use action::Action;
 pub use area::{Area, Position};
-pub use authors::Author;
 pub use cell::Cell;
 pub use cell_map::CellKey;
 pub use changes::{Change, Edit};
@@ -98,6 +97,7 @@ pub use edit::NotTaken;
 pub use edit::{Clipboard, EditError, Sides, StyleChange};
 pub use entry::{InputContext, Typed};
 pub use filter::{Condition, Filter, OwnFilter, OwnFilters};
+pub use history::Author;
 pub use lines::{Axis, Line, Lines};
 pub use locale::Locale;
 pub use merged::Merges;
@@ -124,3 +124,5 @@ mod key {
 mod four_people_tests;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod undo_tests;

@@ -6,7 +6,7 @@ use super::genesis::FIRST_SHEET;
 use super::*;
 use crate::document::{Applied, formula};
 
-fn people(count: u64) -> Vec<SheetDocument> {
+pub(super) fn people(count: u64) -> Vec<SheetDocument> {
     (1..=count).map(|client| SheetDocument::new(client).unwrap()).collect()
 }
 
@@ -23,7 +23,7 @@ pub(super) fn area(first_row: usize, first_col: usize, last_row: usize, last_col
 const SEEN: usize = 260;
 
 /// Returns the texts that must be typed to get the cells of an area in the first sheet.
-fn typed(document: &SheetDocument, area: Area) -> Vec<String> {
+pub(super) fn typed(document: &SheetDocument, area: Area) -> Vec<String> {
     let workbook = document.workbook();
     let sheet = workbook.sheet(FIRST_SHEET).unwrap();
     area.positions().map(|at| workbook.typed(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
@@ -80,7 +80,7 @@ fn sync(all: &mut [SheetDocument], from: usize, to: usize) {
     assert!(results.iter().all(Result::is_ok), "{results:?}");
 }
 
-fn sync_all(all: &mut [SheetDocument]) {
+pub(super) fn sync_all(all: &mut [SheetDocument]) {
     for _ in 0..2 {
         for to in 0..all.len() {
             for from in (0..all.len()).filter(|from| *from != to) {
@@ -388,4 +388,18 @@ fn merges_and_names_follow_their_cells() {
     document.unmerge(FIRST_SHEET, area(0, 0, 9, 9)).unwrap();
     assert_eq!(document.workbook().sheets()[0].merges().count(), 0);
     assert_eq!(document.name_formula("A1", "=1"), Err(EditError::Name));
+}
+
+#[test]
+fn an_update_that_waits_for_implied_rows_does_not_arrive_in_the_middle_of_an_action() {
+    let mut all = people(2);
+    all[0].type_into(FIRST_SHEET, at(110, 0), "x").unwrap();
+    sync_all(&mut all);
+    let inserted = all[1].insert_lines(FIRST_SHEET, Axis::Row, 105, 1).unwrap();
+    let [implied, row] = &inserted.updates[..] else { panic!("two updates") };
+    assert_eq!(all[0].apply(&[row]).1, [Ok(Applied::Waits)]);
+    all[0].arrange_rows(FIRST_SHEET, area(110, 0, 111, 0), &[111, 110]).unwrap();
+    assert_eq!(typed(&all[0], area(110, 0, 112, 0)), ["", "x", ""]);
+    all[0].apply(&[implied]);
+    assert_eq!(typed(&all[0], area(110, 0, 112, 0)), ["", "", "x"]);
 }

@@ -8,7 +8,7 @@ use super::delta::Delta;
 use super::observed::{self, Changes};
 use super::visible::VisibleText;
 use super::{CONTENT, with_lf};
-use crate::document::guard::{Applied, Broken, Document, LOCAL};
+use crate::document::guard::{Applied, Broken, Document};
 use crate::document::undo::{Direction, Undo};
 use crate::document::update::BadUpdate;
 use crate::document::{Kind, META};
@@ -22,6 +22,8 @@ pub struct TextDocument {
     visible: VisibleText,
     observed: Changes,
     undo: Undo,
+    /// The last edit, if it has typed one character: that one, and the position after it.
+    typed: Option<(char, usize)>,
 }
 
 /// A change by undo or redo.
@@ -53,8 +55,8 @@ impl TextDocument {
         };
         let visible = document.read(|txn| VisibleText::new(&observed::letters(&content, txn)))?;
         let observed = observed::observe(&content);
-        let undo = Undo::new(&document, &content, LOCAL);
-        Ok(TextDocument { document, content, meta, visible, observed, undo })
+        let undo = Undo::new(&document, &content, None);
+        Ok(TextDocument { document, content, meta, visible, observed, undo, typed: None })
     }
 
     /// Returns the underlying document.
@@ -86,10 +88,10 @@ impl TextDocument {
         inserted: &str,
         now_ms: u64,
     ) -> Result<Option<Vec<u8>>, Broken> {
-        self.undo.tick(now_ms);
         let inserted = with_lf(inserted);
         let at = at.min(self.visible.len());
         let deleted = deleted.min(self.visible.len() - at);
+        self.choose_step(inserted.parse().ok(), at, now_ms);
         let unit = self.visible.utf16_of(at);
         let units = self.visible.utf16_of(at + deleted) - unit;
         let content = &self.content;
@@ -105,6 +107,17 @@ impl TextDocument {
         let ((), update) = self.checked(outcome)?;
         self.visible.splice(at, deleted, &inserted);
         Ok(update)
+    }
+
+    /// A typed word with the spaces after it is one step of undo, however long it takes. Other edits are one
+    /// step until there is a pause.
+    fn choose_step(&mut self, typed: Option<char>, at: usize, now_ms: u64) {
+        match std::mem::replace(&mut self.typed, typed.map(|new| (new, at + 1))).zip(typed) {
+            Some(((last, _), new)) if last.is_whitespace() && !new.is_whitespace() => self.end_undo_step(),
+            Some(((_, end), _)) if end == at => return,
+            _ => {}
+        }
+        self.undo.tick(now_ms);
     }
 
     /// Applies updates of others in one transaction. Returns the steps for the visible text, and the result
@@ -140,7 +153,7 @@ impl TextDocument {
 
     /// Ends the current step of undo, for example because the caret was moved.
     pub fn end_undo_step(&mut self) {
-        self.undo.end_step();
+        self.undo.end_step(&self.document, &self.content);
     }
 
     /// Makes the anchor of a position.

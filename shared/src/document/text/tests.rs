@@ -58,12 +58,37 @@ fn edits_with_half_a_second_between_them_are_undone_one_by_one() {
     let mut text = people(1).remove(0);
     text.splice(0, 0, "a", 1_000).unwrap();
     text.splice(1, 0, "b", 1_100).unwrap();
-    text.splice(2, 0, "c", 1_700).unwrap();
+    text.splice(0, 0, "c", 1_700).unwrap();
     text.undo().unwrap();
     assert_eq!(text.visible().to_string(), "ab");
     text.undo().unwrap();
     assert_eq!(text.visible().to_string(), "");
     assert_eq!(text.undo().unwrap(), None);
+}
+
+#[test]
+fn undo_takes_back_one_word_of_fast_and_of_slow_people() {
+    for pause_ms in [20, 2_000] {
+        let mut text = people(1).remove(0);
+        for (at, letter) in "Buy  más\nmilk".chars().enumerate() {
+            text.splice(at, 0, &letter.to_string(), at as u64 * pause_ms).unwrap();
+        }
+        for left in ["Buy  más\n", "Buy  ", ""] {
+            text.undo().unwrap();
+            assert_eq!(text.visible().to_string(), left, "{pause_ms} ms");
+        }
+    }
+}
+
+#[test]
+fn with_too_many_steps_the_last_ones_can_still_be_undone() {
+    let mut text = people(1).remove(0);
+    for at in 0..crate::limits::UNDO_STEPS_MAX {
+        text.splice(at, 0, "x", 0).unwrap();
+        text.end_undo_step();
+    }
+    text.undo().unwrap();
+    assert_eq!(text.visible().len(), crate::limits::UNDO_STEPS_MAX - 1);
 }
 
 #[test]

@@ -12,18 +12,16 @@ use super::charts::properties;
 use super::{Area, Axis, EditError, Position};
 use crate::document::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
 use crate::document::formula::{self, REF_ERROR};
-use crate::document::guard::Broken;
 use crate::document::sheet::chart::{self, ChartChange};
 use crate::document::sheet::choices::{Choices, Source};
 use crate::document::sheet::rules::{Entry, KEY};
 use crate::document::sheet::{
     Cell, Change, Edit, Line, Lines, Order, Sheet, SheetDocument, SheetId, key, read,
 };
-use crate::document::undo::Sorted;
 use crate::limits::{CHOICES_BYTES_MAX, FORMULA_STORED_BYTES_MAX, RULE_BYTES_MAX};
 
 /// What lies on a sheet, by its ids.
-pub(in crate::document::sheet) struct Attached {
+pub(super) struct Attached {
     rules: Vec<(Arc<str>, Area)>,
     /// The cells that each chart draws, and its place.
     charts: Vec<(String, Option<Area>, Position)>,
@@ -31,13 +29,6 @@ pub(in crate::document::sheet) struct Attached {
     lists: Vec<(String, Option<Area>, Option<Area>)>,
     /// The groups of lines, as areas of whole lines.
     groups: Vec<(Axis, (Line, Line), Area)>,
-}
-
-/// The order of the rows of a sheet, and what lies on it, before somebody undoes something.
-pub(in crate::document::sheet) struct Before {
-    sheet: SheetId,
-    rows: Arc<Order>,
-    attached: Attached,
 }
 
 /// Rows that have changed their order.
@@ -187,53 +178,24 @@ impl SheetDocument {
         Some(format!("{sign}{reference}"))
     }
 
-    /// Notes how all sheets are, before somebody undoes something.
-    pub(in crate::document::sheet) fn before_undo(&self) -> Vec<Before> {
-        let before = |sheet: &Sheet| Before {
-            sheet: sheet.id().clone(),
-            rows: sheet.rows().order().clone(),
-            attached: self.attached(sheet),
-        };
-        self.workbook.sheets().iter().map(before).collect()
-    }
-
     /// Keeps ranges in their places if undo has brought back the order of their rows. Others may have written
     /// a sum of sorted rows, and it must not lose some of them.
-    pub(in crate::document::sheet) fn keep_ranges(
+    pub(super) fn keep_ranges(
         &mut self,
         edit: &mut Edit,
-        before: &[Before],
-        sorted: Sorted,
-    ) -> Result<(), Broken> {
-        // Then sheets came or went, and all rows are where they were.
-        if edit.changes.contains(&Change::Sheets) {
-            return Ok(());
-        }
-        for Before { sheet, rows, attached } in before {
-            let Some(here) = self.workbook.sheet(sheet) else { continue };
-            if Arc::ptr_eq(rows, here.rows().order()) {
-                continue;
-            }
-            let Some(between) = rows.difference(here.rows().order()) else { continue };
-            // Lines were inserted or deleted. Ranges follow them.
-            if between.1 + 1 >= here.rows().len() {
-                continue;
-            }
-            let cols = sorted.and_then(|(first, last)| here.cols().span(first, last));
-            let moved = Moved { sheet: here, before: rows, between, cols };
-            let formulas = self.kept_formulas(&moved, &edit.changes);
-            let has_all = |area: Area| area.first_row <= between.0 && between.1 <= area.last_row;
-            let put = self.put_attached(edit, sheet, attached, |area| has_all(area).then_some(area));
-            if let Err(EditError::Broken(broken)) = put {
-                return Err(broken);
-            }
-            for (id, cells) in formulas {
-                if let Err(EditError::Broken(broken)) = self.put_cells(edit, &id, cells) {
-                    return Err(broken);
-                }
-            }
-        }
-        Ok(())
+        sheet: &str,
+        before: &Order,
+        attached: &Attached,
+        [first_col, last_col]: &[String; 2],
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let Some(between) = before.difference(here.rows().order()) else { return Ok(()) };
+        let cols = here.cols().line(first_col).zip(here.cols().line(last_col));
+        let cols = cols.and_then(|(first, last)| here.cols().span(first, last));
+        let formulas = self.kept_formulas(&Moved { sheet: here, before, between, cols }, &edit.changes);
+        let has_all = |area: Area| area.first_row <= between.0 && between.1 <= area.last_row;
+        self.put_attached(edit, sheet, attached, |area| has_all(area).then_some(area))?;
+        formulas.into_iter().try_for_each(|(id, cells)| self.put_cells(edit, &id, cells))
     }
 
     /// Returns the formulas whose ranges have all moved rows, with the same range as before. Formulas that

@@ -9,7 +9,7 @@ use crate::document::formula::stored::{self, StoredCorner, StoredReference};
 use crate::document::guard::Broken;
 use crate::document::sheet::choices::Choices;
 use crate::document::sheet::lines::Line;
-use crate::document::sheet::{Cell, Edit, SheetDocument, growth, key, read};
+use crate::document::sheet::{Cell, Edit, SHEETS, SheetDocument, growth, key, read};
 use crate::limits::{FROZEN_LINES_MAX, SHEET_LINES_AT_ONCE_MAX};
 
 const DELETED: &str = "d";
@@ -43,7 +43,14 @@ impl SheetDocument {
             // Each id uses one clock of this client, so no other line gets the same id.
             let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
             let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
-            self.put_before(&mut edit, sheet, axis, before, (0..count).map(id).collect())?;
+            let before = self.sheet(sheet)?.lines(axis).id(before).into_owned();
+            self.change(&mut edit, |txn, sheets| {
+                if let Some(order) = order(txn, sheets, sheet, axis) {
+                    put_before(txn, &order, &before, (0..count).map(id).collect());
+                }
+            })?;
+            let path = [SHEETS, sheet, attributes(axis)].map(Into::into).to_vec();
+            self.history.lock().added(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
         }
         Ok(edit)
     }
@@ -188,59 +195,12 @@ impl SheetDocument {
         let Some(array) = array else { return Ok(()) };
         let known = self.document.clock(growth::client(array));
         for update in growth::updates(array, axis, known..line + 1) {
-            let (changes, results) = self.apply(&[&update]);
             // This fails only if another client has used that client id.
-            results.into_iter().collect::<Result<Vec<_>, _>>().map_err(|_| EditError::Broken(Broken))?;
-            edit.changes.extend(changes);
+            self.document.apply_own(&update).map_err(|_| Broken)?;
+            edit.changes.extend(self.follow()?);
             edit.updates.push(update);
         }
         Ok(())
-    }
-
-    /// Inserts lines into the shared array before an existing one. If they were in the array already, they
-    /// move.
-    pub(super) fn put_before(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        axis: Axis,
-        before: Line,
-        ids: Vec<String>,
-    ) -> Result<(), EditError> {
-        let before = self.sheet(sheet)?.lines(axis).id(before).into_owned();
-        Ok(self.change(edit, |txn, sheets| {
-            let Some(order) = order(txn, sheets, sheet, axis) else { return };
-            // All entries of these ids are removed, including duplicates. Otherwise the first remaining one
-            // would be their position.
-            let entries = entries_with(txn, &order, &ids);
-            remove_entries(txn, &order, &entries, 0);
-            let entry = entry_of(txn, &order, &before).unwrap_or_else(|| order.len(txn));
-            order.insert_range(txn, entry, ids);
-        })?)
-    }
-
-    /// Gives a new order to lines that are all in the shared array, before an existing one.
-    pub(super) fn put_in_order(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        axis: Axis,
-        before: Line,
-        ids: Vec<String>,
-    ) -> Result<(), EditError> {
-        let before = self.sheet(sheet)?.lines(axis).id(before).into_owned();
-        Ok(self.change(edit, |txn, sheets| {
-            let Some(order) = order(txn, sheets, sheet, axis) else { return };
-            let entries = entries_with(txn, &order, &ids);
-            let end = entry_of(txn, &order, &before).map_or(entries.len(), |entry| entry as usize);
-            // The new entries go before the last old one. When undo brings the old ones back, lines that
-            // others have inserted meanwhile are between them, and so in the same ranges.
-            let at = entries[..end].iter().rposition(|is_moved| *is_moved).unwrap_or(end);
-            let count = ids.len();
-            order.insert_range(txn, at as u32, ids);
-            remove_entries(txn, &order, &entries[at..], at + count);
-            remove_entries(txn, &order, &entries[..at], 0);
-        })?)
     }
 
     pub(super) fn shown(
@@ -284,12 +244,8 @@ impl SheetDocument {
         if put.is_empty() {
             return Ok(());
         }
-        let attributes = match axis {
-            Axis::Row => key::ROW_ATTRIBUTES,
-            Axis::Col => key::COL_ATTRIBUTES,
-        };
         Ok(self.change(edit, |txn, sheets| {
-            let Some(map) = read::part_of(txn, sheets, sheet, attributes) else { return };
+            let Some(map) = read::part_of(txn, sheets, sheet, attributes(axis)) else { return };
             for (key, value) in put {
                 match value {
                     Some(value) => drop(map.insert(txn, key, value)),
@@ -300,8 +256,36 @@ impl SheetDocument {
     }
 }
 
+/// Inserts lines into the shared array before an existing one. If they were in the array already, they move.
+pub(super) fn put_before(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
+    // All entries of these ids are removed, including duplicates. Otherwise the first remaining one would be
+    // their position.
+    let entries = entries_with(txn, order, &ids);
+    remove_entries(txn, order, &entries, 0);
+    let entry = entry_of(txn, order, before).unwrap_or_else(|| order.len(txn));
+    order.insert_range(txn, entry, ids);
+}
+
+/// Gives a new order to lines that are all in the shared array, before an existing one.
+pub(super) fn put_in_order(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
+    let entries = entries_with(txn, order, &ids);
+    let end = entry_of(txn, order, before).map_or(entries.len(), |entry| entry as usize);
+    // The new entries go before the last old one. When undo brings the old ones back, lines that others have
+    // inserted meanwhile are between them, and so in the same ranges.
+    let at = entries[..end].iter().rposition(|is_moved| *is_moved).unwrap_or(end);
+    let count = ids.len();
+    order.insert_range(txn, at as u32, ids);
+    remove_entries(txn, order, &entries[at..], at + count);
+    remove_entries(txn, order, &entries[..at], 0);
+}
+
+/// Returns the key of the attributes of an axis.
+fn attributes(axis: Axis) -> &'static str {
+    if axis == Axis::Row { key::ROW_ATTRIBUTES } else { key::COL_ATTRIBUTES }
+}
+
 /// Returns the shared array of an axis.
-fn order<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
+pub(super) fn order<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
     let part = if axis == Axis::Row { key::ROWS } else { key::COLS };
     match read::part(txn, sheets, sheet)?.get(txn, part) {
         Some(Out::YArray(order)) => Some(order),

@@ -6,7 +6,7 @@
 //! - `cells`: content of cells. `styles`: styles of cells. `inherited`: number formats of formulas.
 //! - `formatting`: colours, borders, positions. `rules`: conditional formats. `merges`: merged cells.
 //! - `lines`: rows and columns. `sheets`: sheets. `names`: names for formulas. `charts`: charts.
-//! - `outline`: groups of lines.
+//! - `outline`: groups of lines. `undo`: takes back an action.
 //! - `attached`: what lies on cells and keeps its place when lines change their order.
 //! - `reorder`: sorts rows and moves lines. `filters`: filters for everybody. `filling`: continues series.
 //! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
@@ -34,7 +34,7 @@ mod replacing;
 mod rules;
 mod sheets;
 mod styles;
-mod undone;
+mod undo;
 
 pub use clipboard::Clipboard;
 pub use formatting::{Sides, StyleChange};

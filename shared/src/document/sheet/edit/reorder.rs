@@ -25,6 +25,7 @@ use std::sync::Arc;
 use yrs::Map;
 
 use super::cells::shared_key;
+use super::lines::{put_before, put_in_order};
 use super::{Area, Axis, EditError, Position};
 use crate::document::address::{Corner, Part, Reference};
 use crate::document::formula;
@@ -96,9 +97,13 @@ impl SheetDocument {
             _ => Some(Some(*target)),
         });
         let cols = here.cols.at(area.first_col).zip(here.cols.at(area.last_col)).ok_or(EditError::Beyond)?;
-        let mut edit = self.begin_sort(cols);
+        let cols = [cols.0, cols.1].map(|col| here.cols.id(col).into_owned());
+        let next = here.rows.id(before).into_owned();
+        let mut edit = self.begin();
         self.settle(&mut edit, sheet, Axis::Row, before)?;
-        self.put_in_order(&mut edit, sheet, Axis::Row, before, ids)?;
+        self.reorder(&mut edit, sheet, Axis::Row, Some(cols), |txn, rows| {
+            put_in_order(txn, rows, &next, ids)
+        })?;
         self.put_wanted(&mut edit, wanted)?;
         // What lies on a single sorted row goes with it.
         let stays = |at: Area| (at.rows() > 1 || !is_sorted(&at)).then_some(at);
@@ -176,6 +181,7 @@ impl SheetDocument {
         let lines = here.lines(axis);
         let before = lines.at(to).ok_or(EditError::Beyond)?;
         let ids: Vec<String> = moved.iter().map(|line| lines.id(*line).into_owned()).collect();
+        let next = lines.id(before).into_owned();
         let moving = Moving { from: at..at + moved.len(), to };
         if here.merges().any(|merged| moving.tears(axis, merged)) {
             return Err(EditError::Merged);
@@ -184,7 +190,7 @@ impl SheetDocument {
         let wanted = self.wanted(here, |_, target| Some(Some(moving.reference(axis, target))));
         let mut edit = self.begin();
         self.settle(&mut edit, sheet, axis, before)?;
-        self.put_before(&mut edit, sheet, axis, before, ids)?;
+        self.reorder(&mut edit, sheet, axis, None, |txn, order| put_before(txn, order, &next, ids))?;
         self.put_wanted(&mut edit, wanted)?;
         self.put_attached(&mut edit, sheet, &attached, |area| Some(moving.area(axis, area)))?;
         self.keep_frozen(&mut edit, sheet, axis, frozen)?;

@@ -6,7 +6,7 @@ use super::EditError;
 use super::lines::base36;
 use crate::document::sheet::genesis::make_sheet;
 use crate::document::sheet::read;
-use crate::document::sheet::{Edit, SheetDocument, SheetId, key};
+use crate::document::sheet::{Edit, SHEETS, SheetDocument, SheetId, key};
 use crate::limits::{SHEET_NAME_CHARS_MAX, SHEETS_MAX};
 
 impl SheetDocument {
@@ -24,6 +24,7 @@ impl SheetDocument {
         let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| make_sheet(txn, sheets, &id, &name, order))?;
+        self.history.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
         Ok((id, edit))
     }
 
