@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::cells::{as_share, shared_key};
+use super::merges::{carried, merges_in};
 use super::moving::Cut;
 use super::{Area, EditError, Position};
 use crate::document::formula;
@@ -13,7 +14,9 @@ use crate::document::sheet::entry::Typed;
 use crate::document::sheet::style::Style;
 use crate::document::sheet::table::{Table, TooLarge};
 use crate::document::sheet::{CellKey, Edit, Sheet, SheetDocument, SheetId};
-use crate::limits::{LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use crate::limits::{
+    LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_MERGES_MAX, SHEET_ROWS_MAX,
+};
 
 /// The cell from which a formula was copied. Lines may move before it is pasted.
 #[derive(Debug, Clone, PartialEq)]
@@ -32,6 +35,8 @@ pub struct Clipboard {
     cols: usize,
     /// Content and style of each cell, row by row. Formulas are in the form in which they are shown.
     cells: Vec<(Typed, Option<Style>)>,
+    /// Merged cells among them. There are none if a filter leaves out rows.
+    merges: Vec<Area>,
     sheet: SheetId,
     /// Sources of the formulas, by their index in `cells`.
     sources: BTreeMap<usize, Source>,
@@ -90,6 +95,13 @@ impl Landing {
         let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
         Position { row, ..at }
     }
+
+    /// The same for merged cells. `None` if rows would come between them.
+    fn area(&self, area: Area) -> Option<Area> {
+        let [first_row, last_row] =
+            [area.first_row, area.last_row].map(|row| self.at(Position { row, col: 0 }).row);
+        Some(Area { first_row, last_row, ..area }).filter(|landed| landed.rows() == area.rows())
+    }
 }
 
 impl SheetDocument {
@@ -116,6 +128,7 @@ impl SheetDocument {
             sheet: here.id().clone(),
             sources: places.iter().enumerate().filter_map(source).collect(),
             cells: places.into_iter().map(|at| self.content(here, at)).collect(),
+            merges: if rows.len() == area.rows() { merges_in(here, area) } else { Vec::new() },
             rows,
             first_col: area.first_col,
             cols: area.cols(),
@@ -156,7 +169,16 @@ impl SheetDocument {
         let landing = Landing::of(self.sheet(sheet)?, into, copied.rows.len());
         let tiles = tiles(landing.into, copied.rows.len(), copied.cols)?;
         check_length(copied.cells.iter().map(|(cell, _)| cell), tiles.len())?;
+        let room = SHEET_MERGES_MAX.saturating_sub(self.sheet(sheet)?.merges.len());
+        if tiles.len().saturating_mul(copied.merges.len()) > room {
+            return Err(EditError::TooLarge);
+        }
+        let from = Position { row: copied.rows.first().copied().unwrap_or(0), col: copied.first_col };
+        let mut merges = Vec::new();
         for first in tiles {
+            merges.extend(
+                copied.merges.iter().filter_map(|merged| landing.area(carried(*merged, from, first))),
+            );
             let way = |to: usize, from: usize| to as isize - from as isize;
             for (n, (cell, style)) in copied.cells.iter().enumerate() {
                 let to = Position { row: first.row + n / copied.cols, col: first.col + n % copied.cols };
@@ -176,6 +198,7 @@ impl SheetDocument {
         // Only the content can be refused, so it comes first.
         self.put_contents(&mut edit, sheet, typed)?;
         self.put_looks(&mut edit, sheet, styles)?;
+        self.put_merges(&mut edit, sheet, &merges)?;
         Ok(edit)
     }
 
@@ -257,7 +280,13 @@ impl SheetDocument {
 
 /// Removes the rows and columns after the last cell from an area that reaches the end of the sheet.
 pub(super) fn filled(sheet: &Sheet, area: Area) -> Area {
-    let (rows, cols) = sheet.used();
+    // Whole rows or columns that are merged would make every copy of them too large.
+    let merges = merges_in(sheet, area)
+        .into_iter()
+        .filter(|merged| merged.rows() < SHEET_ROWS_MAX && merged.cols() < SHEET_COLS_MAX);
+    let (rows, cols) = merges.fold(sheet.used(), |(rows, cols), merged| {
+        (rows.max(merged.last_row + 1), cols.max(merged.last_col + 1))
+    });
     let last = |first: usize, last: usize, max: usize, used: usize| match last + 1 == max {
         true => used.max(first + 1) - 1,
         false => last,

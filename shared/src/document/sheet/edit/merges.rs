@@ -8,16 +8,18 @@ use super::cells::shared_key;
 use super::moving::Cut;
 use super::{Area, EditError, Position};
 use crate::document::sheet::read;
-use crate::document::sheet::{CellKey, Edit, Sheet, SheetDocument, key};
+use crate::document::sheet::{CellKey, Edit, Merges, Sheet, SheetDocument, key};
+use crate::limits::MERGED_CELLS_MAX;
 
 impl SheetDocument {
     /// Merges the cells of an area into one. It keeps the first content, and formulas follow it. The other
     /// cells are emptied, because nobody would see what they add to a sum. See [`Sheet::lost_by_merging`].
     pub fn merge(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
-        let corner = |row, col| here.key_at(row, col).ok_or(EditError::Beyond);
-        let corners = (corner(area.first_row, area.first_col)?, corner(area.last_row, area.last_col)?);
-        let (one, other) = (shared_key(here, corners.0), shared_key(here, corners.1));
+        here.key_at(area.last_row, area.last_col).ok_or(EditError::Beyond)?;
+        if area.cells() > MERGED_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
         let first = Position { row: area.first_row, col: area.first_col };
         let kept = filled(here, area).first().copied();
         let mut edit = match kept.filter(|kept| *kept != first) {
@@ -30,14 +32,34 @@ impl SheetDocument {
         let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
         let others = others.collect();
         self.put_cells(&mut edit, sheet, others)?;
-        self.change(&mut edit, |txn, sheets| {
-            if let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) {
-                // If two people merge areas with the same first cell at the same time, one of the merges
-                // remains.
+        self.put_merges(&mut edit, sheet, &[area])?;
+        Ok(edit)
+    }
+
+    /// Stores merged cells in the place of those that they touch. Their content stays as it is.
+    pub(super) fn put_merges(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        areas: &[Area],
+    ) -> Result<(), EditError> {
+        if areas.is_empty() {
+            return Ok(());
+        }
+        let new = Merges::new(areas.iter().copied());
+        self.unmerge_those(edit, sheet, |old| new.touching(old).next().is_some())?;
+        let here = self.sheet(sheet)?;
+        let corner = |row, col| Some(shared_key(here, here.key_at(row, col)?));
+        let corners =
+            |area: &Area| corner(area.first_row, area.first_col).zip(corner(area.last_row, area.last_col));
+        let corners: Vec<_> = areas.iter().filter_map(corners).collect();
+        Ok(self.change(edit, |txn, sheets| {
+            let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
+            // If two people merge areas with the same first cell at the same time, one of the merges remains.
+            for (one, other) in corners {
                 merges.insert(txn, &*one, format!("{one},{other}"));
             }
-        })?;
-        Ok(edit)
+        })?)
     }
 
     /// Unmerges all merged cells that touch an area.
@@ -72,7 +94,7 @@ impl SheetDocument {
         self.unmerge_those(edit, sheet, |merged| merged.touches(&area))
     }
 
-    fn unmerge_those(
+    pub(super) fn unmerge_those(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
@@ -98,6 +120,17 @@ impl Sheet {
     pub fn lost_by_merging(&self, area: Area) -> usize {
         filled(self, area).len().saturating_sub(1)
     }
+}
+
+/// Returns the merged cells that lie wholly in an area.
+pub(super) fn merges_in(sheet: &Sheet, area: Area) -> Vec<Area> {
+    sheet.merged().touching(area).filter(|merged| area.and(merged) == area).collect()
+}
+
+/// Returns the place of merged cells after a block around them has moved with its first cell.
+pub(super) fn carried(merged: Area, from: Position, to: Position) -> Area {
+    let at = |row: usize, col: usize| Position { row: to.row + row - from.row, col: to.col + col - from.col };
+    Area::between(at(merged.first_row, merged.first_col), at(merged.last_row, merged.last_col))
 }
 
 /// Returns the cells with content, row by row.
@@ -202,5 +235,31 @@ mod tests {
         assert_eq!(merged(&document), [Area::between(at("A1"), at("B2"))]);
         document.unmerge(FIRST_SHEET, Area::cell(at("B1"))).unwrap();
         assert_eq!(merged(&document), []);
+    }
+
+    #[test]
+    fn merged_cells_are_copied_and_moved_with_their_content() {
+        let area = |from, to| Area::between(at(from), at(to));
+        let merged = |document: &SheetDocument| document.workbook().sheets()[0].merges().collect::<Vec<_>>();
+        let mut document = SheetDocument::new(1).unwrap();
+        document.type_into(FIRST_SHEET, at("B2"), "Title").unwrap();
+        document.merge(FIRST_SHEET, area("B2", "C2")).unwrap();
+        let copied = document.copy(FIRST_SHEET, area("A1", "C2")).unwrap();
+        document.paste(FIRST_SHEET, area("B4", "D7"), &copied).unwrap();
+        assert_eq!(merged(&document), [area("B2", "C2"), area("C5", "D5"), area("C7", "D7")]);
+        document.undo().unwrap();
+        let cut = document.cut(FIRST_SHEET, area("B2", "C2")).unwrap();
+        document.paste(FIRST_SHEET, area("E9", "E9"), &cut).unwrap();
+        assert_eq!(merged(&document), [area("E9", "F9")]);
+        let whole_row = document.cut(FIRST_SHEET, area("A9", "XFD9")).unwrap();
+        document.paste(FIRST_SHEET, area("A3", "A3"), &whole_row).unwrap();
+        assert_eq!(merged(&document), [area("E3", "F3")]);
+    }
+
+    #[test]
+    fn a_whole_row_can_be_merged_but_not_a_whole_column() {
+        let merge =
+            |last| SheetDocument::new(1).unwrap().merge(FIRST_SHEET, Area::between(at("A1"), at(last)));
+        assert_eq!((merge("XFD1").err(), merge("A1048576").err()), (None, Some(EditError::TooLarge)));
     }
 }

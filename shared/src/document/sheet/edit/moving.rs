@@ -7,6 +7,7 @@ use yrs::Map;
 
 use super::cells::shared_key;
 use super::clipboard::filled;
+use super::merges::{carried, merges_in};
 use super::{Area, EditError, Position};
 use crate::document::formula::REF_ERROR;
 use crate::document::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
@@ -65,10 +66,10 @@ impl Cut {
         let last = |one: usize, other: usize| one.max(other).max(1) - 1;
         let mut cut = self.clone();
         if cut.whole.0 {
-            cut.rows = ids(from.rows(), 0, last(used.0, replaced.0));
+            cut.rows = ids(from.rows(), 0, last(used.0, replaced.0).max(cut.rows.len().max(1) - 1));
         }
         if cut.whole.1 {
-            cut.cols = ids(from.cols(), 0, last(used.1, replaced.1));
+            cut.cols = ids(from.cols(), 0, last(used.1, replaced.1).max(cut.cols.len().max(1) - 1));
         }
         cut
     }
@@ -83,6 +84,15 @@ impl Cut {
         let (first, last) =
             (at(self.rows.first()?, self.cols.first()?)?, at(self.rows.last()?, self.cols.last()?)?);
         (self.sheet == *sheet.id()).then(|| Area::between(first, last))
+    }
+
+    /// Returns the merged cells among the cut ones, and their places when the first cell is at `to`. There
+    /// are none if lines were inserted or deleted between the cells meanwhile.
+    fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<Area>, Vec<Area>) {
+        let is_whole = |area: &Area| (area.rows(), area.cols()) == (self.rows.len(), self.cols.len());
+        let Some(area) = self.area(sheet).filter(is_whole) else { return Default::default() };
+        let from = Position { row: area.first_row, col: area.first_col };
+        merges_in(sheet, area).into_iter().map(|merged| (merged, carried(merged, from, to))).unzip()
     }
 
     /// Returns the keys of the cells, row by row.
@@ -197,11 +207,15 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
 
+        let (merged, merges) = cut.merges(from, to);
+        self.history.lock().moved();
+        self.unmerge_those(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
         self.put_cells(&mut edit, sheet, arrivals)?;
         self.put_cells(&mut edit, &cut.sheet, left)?;
         self.put_looks(&mut edit, &cut.sheet, bare)?;
         self.put_looks(&mut edit, sheet, looks)?;
         self.uncover(&mut edit, sheet, &filled)?;
+        self.put_merges(&mut edit, sheet, &merges)?;
         for (id, cells) in follows {
             self.put_cells(&mut edit, &id, cells)?;
         }
