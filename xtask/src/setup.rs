@@ -40,6 +40,7 @@ const TEST_PACKAGES: &[&str] = &[
     "python3",
     "python3-gi",
     "python3-openpyxl",
+    "python3-pandas",
     "python3-redis",
     "python3-xlsxwriter",
     "redis-server",

@@ -64,7 +64,7 @@ fn two_windows_and_a_page_write_an_invoice_that_is_right_to_the_cent_in_libreoff
 
     // Cleo has forgotten something. Then she sorts the rows, looks at some of them, and draws them.
     cleo.ask("insertRow", json!({ "at": "A4" }));
-    cleo.ask("type", json!({ "at": "A4", "typed": "Screws\t100\t$0.07\t=B4*C4\n" }));
+    cleo.ask("type", json!({ "at": "A4", "typed": "Screws\t=LET(pack,50,2*pack)\t$0.07\t=B4*C4\n" }));
     cleo.ask("showCells", json!({ "cells": { "A5": "Work", "D4": "$7.00", "D10": "$572.47" } }));
     cleo.ask("sort", json!({ "at": "A2" }));
     let sorted = json!({ "A2": "Cable", "A3": "Lamps", "A4": "Paint", "A5": "Screws", "A6": "Work" });
@@ -88,8 +88,11 @@ fn two_windows_and_a_page_write_an_invoice_that_is_right_to_the_cent_in_libreoff
     }
     ben.wait_says("All changes saved");
 
+    // Cleo is told that the file has only the value of `LET`.
     let file = desktop.folder().join("invoice.xlsx");
     cleo.ask("download", json!({ "path": file }));
+    let bytes = std::fs::read(&file).expect("a file");
+    assert!(String::from_utf8_lossy(&bytes).contains("xl/charts/chart1.xml"));
     // Values as they are shown.
     office::convert("csv:Text - txt - csv (StarCalc):44,34,76", &[&file], desktop.folder());
     let read = std::fs::read_to_string(desktop.folder().join("invoice.csv")).expect("a file");

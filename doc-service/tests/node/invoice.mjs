@@ -64,7 +64,7 @@ const requests = {
     await page.getByRole('button', { name: 'More about this document' }).click()
     const download = page.waitForEvent('download')
     await choose('Download as Excel')
-    await page.getByRole('dialog').getByText('1 chart').waitFor()
+    await page.getByRole('dialog').getByText('1 formula').waitFor()
     await page.getByRole('button', { name: 'Download', exact: true }).click()
     await (await download).saveAs(path)
   },

@@ -1,4 +1,4 @@
-# Writes the same workbook with openpyxl or XlsxWriter: python3 files.py WRITER FILE
+# Writes the same workbook with openpyxl, pandas or XlsxWriter: python3 files.py WRITER FILE
 
 import datetime
 import sys
@@ -21,10 +21,18 @@ if writer == "openpyxl":
     first.merge_cells("D1:E2")
     book.create_sheet("Other")["B2"] = 0.5
     book.save(file)
+elif writer == "pandas":
+    import pandas
+
+    first = [["Größe", 1234.5, "=B1*2"], [day, True, "007"], ["=SUM(Other!B2,B1)", None, None]]
+    with pandas.ExcelWriter(file) as book:
+        for name, rows in [("Prices & more", first), ("Other", [[None, None], [None, 0.5]])]:
+            pandas.DataFrame(rows).to_excel(book, sheet_name=name, header=False, index=False)
 else:
     import xlsxwriter
 
-    book = xlsxwriter.Workbook(file)
+    # Its days count from 1904. Noon is still half a day.
+    book = xlsxwriter.Workbook(file, {"date_1904": True})
     first = book.add_worksheet("Prices & more")
     first.merge_range("D1:E2", "")
     first.write_row("A1", ["Größe", 1234.5, "=B1*2"])
@@ -33,5 +41,6 @@ else:
     first.write_row("B2", [True, "007"])
     first.write("A3", "=SUM(Other!B2,B1)")
     first.set_column("A:A", 30)
-    book.add_worksheet("Other").write("B2", 0.5)
+    book.add_worksheet("Other").write("B2", "=Times!A1", book.add_format({"num_format": "0.0"}))
+    book.add_worksheet("Times").write("A1", datetime.time(12), book.add_format({"num_format": "hh:mm"}))
     book.close()

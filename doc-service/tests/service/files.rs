@@ -46,12 +46,13 @@ fn import(service: &Service, query: &str, file: &[u8]) -> Value {
     answer
 }
 
-fn run(program: &str, arguments: &[&str], folder: &Path) {
+fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
     let mut command = Command::new("timeout");
     command.args([SECONDS_MAX, program]).args(arguments).current_dir(folder);
     let output = command.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{program} (cargo xtask setup installs it): {printed}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 #[test]
@@ -63,7 +64,7 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
     let (node, python) = (tests.join("node/files.mjs"), tests.join("service/files.py"));
     let programs = [("node", &node, "exceljs"), ("node", &node, "sheetjs")]
         .into_iter()
-        .chain([("/usr/bin/python3", &python, "openpyxl"), ("/usr/bin/python3", &python, "xlsxwriter")]);
+        .chain(["openpyxl", "pandas", "xlsxwriter"].map(|writer| ("/usr/bin/python3", &python, writer)));
     let mut files: Vec<PathBuf> = Vec::new();
     for (program, script, writer) in programs {
         let path = file(&format!("{writer}.xlsx"));
@@ -101,6 +102,37 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
         let name = path.file_stem().unwrap().to_str().unwrap();
         let csv = fs::read_to_string(file(&format!("{name}-Prices & more.csv"))).unwrap();
         assert_eq!(csv.replace('"', ""), PRICES, "{name}");
+    }
+}
+
+#[test]
+fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() {
+    let (stage, folder) = (Stage::ours(), TempFolder::new("report"));
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
+    let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());
+    let file = |name: &str| folder.path().join(name);
+    let through_us = |from: &str, to: &str| {
+        let made = import(&stage.service, "title=Sales", &fs::read(file(from)).unwrap());
+        let path = format!("/documents/{}?format=xlsx", made["id"].as_str().unwrap());
+        fs::write(file(to), exchange(&stage.service, "GET", &path, b"").2).unwrap();
+        made
+    };
+    report("write", "theirs.xlsx");
+    let made = through_us("theirs.xlsx", "ours.xlsx");
+    assert_eq!(
+        made["not_kept"],
+        json!({ "charts": 2, "chart_details": 1, "rule_details": 1, "conditional_formats": 1, "input_rules": 1 }),
+        "{made}"
+    );
+    fs::create_dir(file("office")).unwrap();
+    office::convert("xlsx", &[&file("ours.xlsx")], &file("office"));
+    through_us("office/ours.xlsx", "again.xlsx");
+    let kept = "bar Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                B2:C3 greaterThanOrEqual 9 FFFFC7CE\n\
+                D2:D3 \"open,paid\"\n";
+    for name in ["ours.xlsx", "office/ours.xlsx", "again.xlsx"] {
+        assert_eq!(report("read", name), kept, "{name}");
     }
 }
 

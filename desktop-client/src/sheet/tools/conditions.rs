@@ -183,7 +183,9 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<Listed>) {
 fn name(test: Test) -> &'static str {
     match test {
         Test::Greater => "Greater than",
+        Test::AtLeast => "At least",
         Test::Less => "Less than",
+        Test::AtMost => "At most",
         Test::Between => "Between",
         Test::Equal => "Equal to",
         Test::Other => "Not equal to",

@@ -52,7 +52,7 @@ export interface ToolState {
 }
 
 /** The conditions of conditional formats. */
-export type Test = 'greater' | 'less' | 'between' | 'equal' | 'other' | 'contains' | 'empty' | 'duplicate'
+export type Test = 'greater' | 'atleast' | 'less' | 'atmost' | 'between' | 'equal' | 'other' | 'contains' | 'empty' | 'duplicate'
 
 /** The colours of letters and cells, with the short names of the document. */
 export interface RuleStyle { c: string, g: string }

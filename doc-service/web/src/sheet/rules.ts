@@ -14,7 +14,8 @@ interface Handlers {
 
 /** The conditions, with the number of values that they need. */
 const TESTS: Array<[Test, number]> = [
-  ['greater', 1], ['less', 1], ['between', 2], ['equal', 1], ['other', 1], ['contains', 1], ['empty', 0], ['duplicate', 0]
+  ['greater', 1], ['atleast', 1], ['less', 1], ['atmost', 1], ['between', 2],
+  ['equal', 1], ['other', 1], ['contains', 1], ['empty', 0], ['duplicate', 0]
 ]
 
 /** Opens the dialog for these cells. */

@@ -55,7 +55,9 @@ export const en = {
     test: 'Condition',
     tests: {
       greater: 'Greater than',
+      atleast: 'At least',
       less: 'Less than',
+      atmost: 'At most',
       between: 'Between',
       equal: 'Equal to',
       other: 'Not equal to',
@@ -126,7 +128,9 @@ export const es: typeof en = {
     test: 'Condición',
     tests: {
       greater: 'Mayor que',
+      atleast: 'Como mínimo',
       less: 'Menor que',
+      atmost: 'Como máximo',
       between: 'Entre',
       equal: 'Igual a',
       other: 'Distinto de',

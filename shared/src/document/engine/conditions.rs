@@ -123,6 +123,8 @@ mod tests {
             Some(rows)
         };
         assert_eq!(found(Test::Greater, &["7.5"]), Some(vec![3, 6]));
+        assert_eq!(found(Test::AtLeast, &["10"]), Some(vec![3, 6]));
+        assert_eq!(found(Test::AtMost, &["7.5"]), Some(vec![1, 2, 10]));
         assert_eq!(found(Test::Less, &["10"]), Some(vec![1, 2, 10]));
         assert_eq!(found(Test::Between, &["10", "7.5"]), Some(vec![2, 3, 10]));
         assert_eq!(found(Test::Equal, &["CHAIR"]), Some(vec![5, 7]));

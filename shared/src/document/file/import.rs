@@ -50,6 +50,9 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     losses.add(Lost::Formulas, not_taken.formulas);
     losses.add(Lost::Names, not_taken.names);
     losses.add(Lost::Notes, not_taken.notes);
+    losses.add(Lost::Charts, not_taken.charts);
+    losses.add(Lost::ConditionalFormats, not_taken.rules);
+    losses.add(Lost::InputRules, not_taken.lists);
     // A small file may repeat a long text in all cells. Nobody could open such a document again.
     if edit.updates.iter().map(Vec::len).sum::<usize>() > DOCUMENT_BYTES_MAX {
         return Err(EditError::TooLarge.into());

@@ -15,12 +15,16 @@ pub struct Losses(BTreeMap<Lost, usize>);
 pub enum Lost {
     /// Diagrams.
     Charts,
+    /// Colours, labels and scales of charts that are kept.
+    ChartDetails,
     /// Pictures.
     Pictures,
     /// Notes on cells.
     Notes,
     /// Formats that depend on values.
     ConditionalFormats,
+    /// Parts of conditional formats and lists that are kept: borders, messages, several formats on one cell.
+    RuleDetails,
     /// Lists of values from which people choose, and other rules for input.
     InputRules,
     /// Rows and columns that stay visible.
@@ -110,6 +114,8 @@ impl Lost {
             ),
             Lost::FrozenLines => return "frozen rows and columns".to_owned(),
             Lost::Filters => return "filters (hidden rows stay hidden)".to_owned(),
+            Lost::ChartDetails => return "colours, labels and scales of charts".to_owned(),
+            Lost::RuleDetails => return "details of conditional formats and lists".to_owned(),
             Lost::Macros => return "macros".to_owned(),
             Lost::Protection => return "protection of cells".to_owned(),
             Lost::Fonts => return "fonts and sizes of letters".to_owned(),

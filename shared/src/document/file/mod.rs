@@ -10,12 +10,13 @@
 //! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
 //! - [`losses`]: parts of a file or document that the other one cannot keep.
 //! - `package`: files inside an xlsx file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
-//! - `moment`: dates and times in ISO 8601, as files have them.
+//! - `moment`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
 //!
 //! [`Book`](crate::document::sheet::book::Book) is the form between a document and all of these.
 
 pub mod convert;
+mod element;
 pub mod export;
 pub mod import;
 pub mod losses;

@@ -5,8 +5,11 @@ use crate::document::SheetDocument;
 use crate::document::engine::Calculator;
 use crate::document::sheet::action::LineRange;
 use crate::document::sheet::genesis::FIRST_SHEET;
+use crate::document::sheet::rules::{Rule, Test};
 use crate::document::sheet::style::{Align, Border, BorderLine, Borders, Style};
-use crate::document::sheet::{Area, Axis, Position, Sheet, notes};
+use crate::document::sheet::{
+    Action, Area, Axis, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet, notes,
+};
 use crate::testing::wait;
 
 fn at(name: &str) -> Position {
@@ -72,10 +75,9 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     ours.name_formula("price", "=Sheet1!A1").unwrap();
     ours.freeze_lines(FIRST_SHEET, Axis::Row, 1).unwrap();
     ours.write_note(FIRST_SHEET, at("A1"), "Ana", "Is this < 2?\nYes").unwrap();
-    ours.set_choices(FIRST_SHEET, Area::cell(at("B1")), "1, 2", false).unwrap();
 
     let exported = file(&ours, Format::Xlsx);
-    let lost = ["1 rule for input", "1 name of a sheet is shortened", "1 text is cut"];
+    let lost = ["1 name of a sheet is shortened", "1 text is cut"];
     assert_eq!(exported.losses.words(), lost);
     let (back, losses) = document(&exported.bytes);
     assert!(losses.is_empty(), "{losses:?}");
@@ -100,6 +102,99 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
         assert_eq!(sheet.lines(axis).groups(), groups);
     }
     assert_eq!(back.workbook().names().collect::<Vec<_>>(), [("price", "=Sheet1!$A$1".to_owned())]);
+}
+
+fn area(from: &str, to: &str) -> Area {
+    Area::between(at(from), at(to))
+}
+
+/// Writes a document as xlsx and reads it again. The file must keep everything.
+fn through_xlsx(ours: &SheetDocument) -> SheetDocument {
+    let exported = file(ours, Format::Xlsx);
+    assert!(exported.losses.is_empty(), "{:?}", exported.losses);
+    document(&exported.bytes).0
+}
+
+#[test]
+fn charts_of_every_kind_come_back_from_xlsx() {
+    for (kind, series_in_rows) in ChartKind::ALL.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+        let mut ours = SheetDocument::new(7).unwrap();
+        ours.rename_sheet(FIRST_SHEET, "Ana's & Ben's").unwrap();
+        ours.paste_text(FIRST_SHEET, area("B2", "B2"), "\t2025\t2026\n1\t5\t6\n2\t7\t=C4*2").unwrap();
+        let last = match (kind, series_in_rows) {
+            (ChartKind::Pie, false) => "C4",
+            (ChartKind::Pie, true) => "D3",
+            _ => "D4",
+        };
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(area("B2", last)))).unwrap();
+        let change = ChartChange {
+            kind: Some(kind),
+            title: Some("Sold!Q1".into()),
+            layout: Some(DataLayout { header_row: true, header_col: true, series_in_rows }),
+            at: Some(at("C6")),
+            ..ChartChange::default()
+        };
+        let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+        let charts =
+            |of: &SheetDocument| Vec::from_iter(of.workbook().sheets()[0].charts().map(|it| it.1.clone()));
+        assert_eq!(charts(&through_xlsx(&ours)), charts(&ours));
+    }
+}
+
+#[test]
+fn conditional_formats_and_lists_come_back_from_xlsx() {
+    let mut ours = SheetDocument::new(7).unwrap();
+    let style =
+        Style { bold: true, color: Some("#9c0006".into()), fill: Some("#ffc7ce".into()), ..Style::default() };
+    for test in Test::ALL {
+        for (cells, value) in [(area("B2", "C9"), "-1.5"), (area("A1", "A1048576"), "5\" & <more>")] {
+            if let Some(rule) = Rule::typed(test, &[value, "7"], style.clone(), &InputContext::default()) {
+                ours.add_rule(FIRST_SHEET, cells, &rule).unwrap();
+            }
+        }
+    }
+    ours.add_sheet(Some("Word list")).unwrap();
+    ours.set_choices(FIRST_SHEET, area("A1", "E5"), "yes, 5\" & no", true).unwrap();
+    ours.set_choices(FIRST_SHEET, area("B2", "C3"), "", true).unwrap();
+    ours.set_choices(FIRST_SHEET, area("E5", "F6"), "='Word list'!$A$1:$A$9", false).unwrap();
+    let seen = |document: &SheetDocument| {
+        let workbook = document.workbook();
+        let rules = workbook.sheets()[0].rules().iter().map(|stored| (stored.area, stored.rule.clone()));
+        let lists = area("A1", "G7").positions().map(|at| {
+            workbook
+                .choices_at(FIRST_SHEET, at)
+                .map(|list| (workbook.typed_choices(FIRST_SHEET, list), list.strict))
+        });
+        (rules.collect::<Vec<_>>(), lists.collect::<Vec<_>>())
+    };
+    assert_eq!(seen(&through_xlsx(&ours)), seen(&ours));
+}
+
+#[test]
+fn a_sheet_with_too_many_merged_cells_or_too_deep_xml_is_refused() {
+    use std::io::{Cursor, Write};
+
+    use crate::limits::{FILE_MERGES_MAX, FILE_NESTING_MAX};
+    let empty = file(&SheetDocument::new(7).unwrap(), Format::Xlsx).bytes;
+    let refusal = |xml: String| {
+        let mut from = zip::ZipArchive::new(Cursor::new(&empty)).unwrap();
+        let (mut to, name) = (zip::ZipWriter::new(Cursor::new(Vec::new())), "xl/worksheets/sheet1.xml");
+        let sheet = from.index_for_name(name);
+        for at in (0..from.len()).filter(|at| Some(*at) != sheet) {
+            to.raw_copy_file(from.by_index(at).unwrap()).unwrap();
+        }
+        to.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        write!(to, "<worksheet><sheetData/>{xml}</worksheet>").unwrap();
+        import::import(to.finish().unwrap().get_ref(), &Options::default(), 5).unwrap_err().to_string()
+    };
+    let merges = (1..=FILE_MERGES_MAX + 1).map(|row| format!("<mergeCell ref='A{row}:B{row}'/>"));
+    assert_eq!(refusal(merges.collect()), "the file is too large: it has too many merged cells");
+    let deep = "<a>".repeat(FILE_NESTING_MAX) + &"</a>".repeat(FILE_NESTING_MAX);
+    assert_eq!(
+        refusal(format!("<dataValidation>{deep}</dataValidation>")),
+        "the file is damaged: its XML is nested too deep"
+    );
 }
 
 #[test]

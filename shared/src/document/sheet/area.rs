@@ -112,4 +112,20 @@ impl Area {
         (self.first_row..=self.last_row)
             .flat_map(move |row| (self.first_col..=self.last_col).map(move |col| Position { row, col }))
     }
+
+    /// Returns the cells that are not in another area, as up to four areas.
+    pub fn without(&self, other: &Area) -> Vec<Area> {
+        if !self.touches(other) {
+            return vec![*self];
+        }
+        let (first_row, last_row) = (self.first_row.max(other.first_row), self.last_row.min(other.last_row));
+        let beside = Area { first_row, last_row, ..*self };
+        let parts = [
+            (self.first_row < first_row).then(|| Area { last_row: first_row - 1, ..*self }),
+            (self.first_col < other.first_col).then(|| Area { last_col: other.first_col - 1, ..beside }),
+            (other.last_col < self.last_col).then(|| Area { first_col: other.last_col + 1, ..beside }),
+            (last_row < self.last_row).then(|| Area { first_row: last_row + 1, ..*self }),
+        ];
+        parts.into_iter().flatten().collect()
+    }
 }

@@ -9,7 +9,11 @@ use std::collections::{BTreeMap, HashMap};
 use super::action::LineRange;
 use super::choices::{Choices, Source};
 use super::outline::Group;
-use super::{Area, Axis, Cell, CellKey, Position, Sheet, SheetId, Style, Typed, Workbook, notes};
+use super::rules::Rule;
+use super::{
+    Area, Axis, Cell, CellKey, Chart, ChartKind, DataLayout, Position, Sheet, SheetId, Style, Typed,
+    Workbook, notes,
+};
 use crate::document::formula;
 
 /// The content of a file.
@@ -44,6 +48,40 @@ pub struct BookSheet {
     pub notes: Vec<BookNote>,
     /// Areas that the formula in their first cell fills. Each has several cells.
     pub arrays: Vec<Area>,
+    /// Conditional formats. The first one that holds for a cell counts.
+    pub rules: Vec<(Area, Rule)>,
+    /// Lists to choose from. If a cell has several, the last one counts.
+    pub lists: Vec<BookList>,
+    /// Charts.
+    pub charts: Vec<BookChart>,
+}
+
+/// A list from which people choose the content of cells.
+#[derive(Debug, Clone, PartialEq)]
+pub struct BookList {
+    /// The cells that have it.
+    pub area: Area,
+    /// Its words. A formula is in the form in which it is shown.
+    pub source: Source,
+    /// True if other content is refused.
+    pub strict: bool,
+}
+
+/// A chart.
+#[derive(Debug, Clone, PartialEq)]
+pub struct BookChart {
+    /// Its kind.
+    pub kind: ChartKind,
+    /// Its title. It may be empty.
+    pub title: String,
+    /// The cells that it draws.
+    pub data: Area,
+    /// Meaning of these cells.
+    pub layout: DataLayout,
+    /// The cell at its upper left corner.
+    pub at: Position,
+    /// Width and height, pixels.
+    pub size: [u32; 2],
 }
 
 /// One cell.
@@ -140,21 +178,14 @@ impl Book {
                 merges: sheet.merges().collect(),
                 notes: notes_of(sheet),
                 arrays: Vec::new(),
+                rules: sheet.rules().iter().map(|stored| (stored.area, stored.rule.clone())).collect(),
+                lists: lists(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
+                charts: charts(sheet),
             }
         });
         let sheets = sheets.collect();
         let names = workbook.stored_names().map(|(name, stored)| (name.to_owned(), shown(stored, None)));
         Book { sheets, names: names.collect(), styles: palette.styles }
-    }
-}
-
-impl Workbook {
-    /// Returns the number of lists from which people choose the content of cells.
-    pub fn lists(&self) -> usize {
-        let is_used = |list: &&Choices| {
-            list.source != Source::Words(Vec::new()) && formula::referred(&list.cells, self).is_some()
-        };
-        self.choices.values().filter(is_used).count()
     }
 }
 
@@ -165,6 +196,29 @@ impl Palette {
             self.styles.len() - 1
         })
     }
+}
+
+fn lists(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<BookList> {
+    let mut all: Vec<&Choices> = workbook.choices.values().collect();
+    all.sort_by_key(|list| list.order);
+    let list = |list: &Choices| {
+        let (_, area) = formula::referred(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
+        let source = match &list.source {
+            Source::Cells(stored) => Source::Cells(shown(stored)),
+            words => words.clone(),
+        };
+        Some(BookList { area, source, strict: list.strict })
+    };
+    all.into_iter().filter_map(list).collect()
+}
+
+/// Returns the charts whose cells exist.
+fn charts(sheet: &Sheet) -> Vec<BookChart> {
+    let chart = |(_, chart): (&str, &Chart)| {
+        let Chart { kind, title, layout, size, .. } = chart.clone();
+        Some(BookChart { kind, title, data: chart.area(sheet)?, layout, at: chart.place(sheet), size })
+    };
+    sheet.charts().filter_map(chart).collect()
 }
 
 /// Returns the notes as people read them.

@@ -38,6 +38,14 @@ pub enum Source {
     Cells(String),
 }
 
+impl Source {
+    /// Reads words with commas or line breaks between them.
+    pub fn words(text: &str) -> Source {
+        let words = text.split([',', '\n']).map(str::trim);
+        Source::Words(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+    }
+}
+
 impl Choices {
     pub(super) fn to_json(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()

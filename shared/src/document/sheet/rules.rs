@@ -39,8 +39,12 @@ pub struct Rule {
 pub enum Test {
     /// A number above another one.
     Greater,
+    /// A number above another one, or the same.
+    AtLeast,
     /// A number below another one.
     Less,
+    /// A number below another one, or the same.
+    AtMost,
     /// A number between two others, including both.
     Between,
     /// An equal value. Upper and lower case are the same.
@@ -110,9 +114,11 @@ pub(super) struct Kept {
 
 impl Test {
     /// All conditions, in the order of a menu.
-    pub const ALL: [Test; 8] = [
+    pub const ALL: [Test; 10] = [
         Test::Greater,
+        Test::AtLeast,
         Test::Less,
+        Test::AtMost,
         Test::Between,
         Test::Equal,
         Test::Other,
@@ -125,7 +131,8 @@ impl Test {
     pub fn values(self) -> usize {
         match self {
             Test::Between => 2,
-            Test::Greater | Test::Less | Test::Equal | Test::Other | Test::Contains => 1,
+            Test::Greater | Test::AtLeast | Test::Less | Test::AtMost => 1,
+            Test::Equal | Test::Other | Test::Contains => 1,
             Test::Empty | Test::Duplicate => 0,
         }
     }
@@ -155,7 +162,9 @@ impl Rule {
     /// Returns true if the condition has all its values, in the right form.
     pub(super) fn is_complete(&self) -> bool {
         let is_usable = |value: &Operand| match (self.test, value) {
-            (Test::Greater | Test::Less | Test::Between, value) => matches!(value, Operand::Number(_)),
+            (Test::Greater | Test::AtLeast | Test::Less | Test::AtMost | Test::Between, value) => {
+                matches!(value, Operand::Number(_))
+            }
             (_, Operand::Text(text)) => !text.is_empty(),
             (_, Operand::Number(_)) => true,
         };
@@ -173,6 +182,8 @@ impl Rule {
         };
         match (self.test, &self.values[..]) {
             (Test::Greater, [than]) => to(than) == Some(Ordering::Greater),
+            (Test::AtLeast, [least]) => to(least).is_some_and(Ordering::is_ge),
+            (Test::AtMost, [most]) => to(most).is_some_and(Ordering::is_le),
             (Test::Less, [than]) => to(than) == Some(Ordering::Less),
             (Test::Equal, [value]) => to(value) == Some(Ordering::Equal),
             (Test::Other, [value]) => to(value) != Some(Ordering::Equal),

@@ -65,6 +65,12 @@ pub(super) fn typed(formula: &str) -> Option<String> {
     Some(out)
 }
 
+/// Returns the text of a formula that is one text in quotes.
+pub(super) fn unquoted(formula: &str) -> Option<String> {
+    let text = formula.strip_prefix('"')?.strip_suffix('"')?;
+    (!text.replace("\"\"", "").contains('"')).then(|| text.replace("\"\"", "\""))
+}
+
 /// Longest formula in a file, code units of UTF-16. Excel refuses a file with a longer one.
 const UNITS_MAX: usize = 8_192;
 

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 
 use quick_xml::events::BytesStart;
 
+use super::address::areas;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::document::file::FileError;
 use crate::document::file::losses::{Losses, Lost};
@@ -14,8 +15,8 @@ use crate::document::sheet::book::BookLines;
 use crate::document::sheet::outline::Levels;
 use crate::document::sheet::{Area, Axis, Position};
 use crate::limits::{
-    FILE_MERGES_MAX, FROZEN_LINES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_GROUP_LEVELS_MAX,
-    SHEET_GROUPS_MAX, SHEET_ROWS_MAX,
+    FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX,
+    SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX, SHEET_ROWS_MAX,
 };
 
 /// Most columns with one width. Some programs write the width of all unused columns.
@@ -30,6 +31,9 @@ pub(super) struct Layout {
     /// Numbers of frozen rows and columns.
     pub(super) frozen: Position,
     pub(super) merges: Vec<Area>,
+    /// True if the part must be read again: for conditional formats, and for lists to choose from.
+    pub(super) has_rules: bool,
+    pub(super) has_lists: bool,
     /// Levels of grouped rows, and of grouped columns.
     levels: [Levels; 2],
     /// Cells that are filled by an array formula in another cell.
@@ -67,10 +71,13 @@ impl Layout {
                 if self.merges.len() >= FILE_MERGES_MAX {
                     return Err(too_many("merged cells"));
                 }
-                self.merges.extend(area(element));
+                match area(element) {
+                    Some(area) if area.cells() > MERGED_CELLS_MAX => losses.add(Lost::Merges, 1),
+                    area => self.merges.extend(area),
+                }
             }
-            "conditionalFormatting" => losses.add(Lost::ConditionalFormats, 1),
-            "dataValidation" => losses.add(Lost::InputRules, 1),
+            "conditionalFormatting" => self.has_rules = true,
+            "dataValidation" => self.has_lists = true,
             "hyperlink" => losses.add(Lost::Links, 1),
             "autoFilter" => losses.add(Lost::Filters, 1),
             "sheetProtection" if flag(element, "sheet") => losses.add(Lost::Protection, 1),
@@ -194,9 +201,7 @@ impl Layout {
 
 /// Reads the attribute `ref`, such as `A1:B2`.
 fn area(element: &BytesStart<'_>) -> Option<Area> {
-    let name = attribute(element, "ref")?;
-    let (first, last) = name.split_once(':').unwrap_or((&name, &name));
-    Some(Area::between(Position::named(first)?, Position::named(last)?))
+    areas(&attribute(element, "ref")?).pop()
 }
 
 fn too_many(what: &str) -> FileError {

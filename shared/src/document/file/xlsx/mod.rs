@@ -5,13 +5,18 @@
 //! - `read`: reads a file. `calamine` reads values, formulas and styles. `layout`: everything around them.
 //!   `notes`: notes on cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
-//! - `look`: styles in both directions. `formula`: formulas as files have them.
+//! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: areas.
+//! - `charts`, `rules` (conditional formats) and `lists` (to choose from): each in both directions.
 
+mod address;
+mod charts;
 mod formula;
 mod layout;
+mod lists;
 mod look;
 mod notes;
 mod read;
+mod rules;
 mod write;
 
 pub(super) use read::read;
@@ -23,3 +28,6 @@ const DIGIT_PIXELS: f64 = 8.5;
 
 /// Pixels of a row for each point of its height in a file. So a row of 15 points has our usual height.
 const POINT_PIXELS: f64 = 26.0 / 15.0;
+
+/// Width of a digit in the usual font of a file, pixels.
+const THEIR_DIGIT_PIXELS: f64 = 7.0;

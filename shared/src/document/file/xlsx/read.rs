@@ -6,7 +6,7 @@ use std::io::Cursor;
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
 
 use super::layout::{self, Layout};
-use super::{formula, look, notes};
+use super::{charts, formula, lists, look, notes, rules};
 use crate::document::file::losses::{Losses, Lost};
 use crate::document::file::package::{Package, attribute, damaged};
 use crate::document::file::{FileError, moment};
@@ -19,8 +19,7 @@ use crate::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 const DAYS_UNTIL_1904: f64 = 1_462.0;
 
 /// Parts of a file that are not kept, by the beginnings of their paths.
-const LOST_PARTS: [(&str, Lost); 4] = [
-    ("xl/charts/chart", Lost::Charts),
+const LOST_PARTS: [(&str, Lost); 3] = [
     ("xl/media/", Lost::Pictures),
     ("xl/pivotTables/pivotTable", Lost::PivotTables),
     ("xl/vbaProject", Lost::Macros),
@@ -73,16 +72,27 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
             }
         }
         let groups = layout.take_groups(&mut losses);
-        let Layout { mut styles, mut lines, merges, frozen, .. } = layout;
+        let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, .. } = layout;
         losses.add(Lost::Fonts, usize::from(styles.iter().any(|(_, style)| fonts.contains(style))));
         // Many programs write a style where nothing is special.
         let is_plain = |style: usize| book.styles.get(style).is_none_or(|style| *style == Style::default());
         lines.iter_mut().for_each(|lines| lines.style = lines.style.filter(|style| !is_plain(*style)));
         let has_line_styles = lines.iter().any(|lines| lines.style.is_some());
         styles.retain(|(_, style)| has_line_styles || !is_plain(*style));
-        let (name, arrays) = (sheet.name, Vec::new());
-        book.sheets.push(BookSheet { name, cells, styles, lines, groups, frozen, merges, notes, arrays });
+        let name = sheet.name;
+        let mut sheet =
+            BookSheet { name, cells, styles, lines, groups, frozen, merges, notes, ..BookSheet::default() };
+        if has_rules {
+            sheet.rules = rules::read(&mut package, &part, &mut losses)?;
+        }
+        if has_lists {
+            sheet.lists = lists::read(&mut package, &part, &mut losses)?;
+        }
+        sheet.charts = charts::read(&mut package, &part, &sheet, &mut losses)?;
+        book.sheets.push(sheet);
     }
+    let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
+    losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
     losses.add(Lost::Formulas, drop_foreign_references(&mut book));
     let (names, others) = names(workbook.defined_names());
     losses.add(Lost::Names, others);
@@ -139,7 +149,8 @@ fn cell(
         DataRef::Int(number) => Typed::Number(number as f64, None),
         DataRef::Float(number) if number.is_finite() => Typed::Number(number, None),
         DataRef::DateTime(moment) => {
-            let shift = if moment.is_duration() { 0.0 } else { shift };
+            // A time without a day is the same in both calendars. People multiply it, to get hours.
+            let shift = if moment.is_duration() || moment.as_f64() < 1.0 { 0.0 } else { shift };
             Typed::Number(moment.as_f64() + shift, None)
         }
         DataRef::String(text) => Typed::Text(text),

@@ -7,7 +7,8 @@ use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
-use super::{DIGIT_PIXELS, POINT_PIXELS, formula, look};
+use super::address::corners;
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, formula, lists, look, rules};
 use crate::document::engine::{Value, Values};
 use crate::document::file::FileError;
 use crate::document::file::losses::{Losses, Lost};
@@ -31,9 +32,6 @@ const AUTHOR_UNITS_MAX: usize = 52;
 const POINTS_MAX: f64 = 409.0;
 const WIDTH_PIXELS_MAX: f64 = 1_790.0;
 
-/// Width of a digit in the usual font of a file, pixels.
-const THEIR_DIGIT_PIXELS: f64 = 7.0;
-
 /// Stands before the result of a formula that is a text and looks like a number. `rust_xlsxwriter` would
 /// write a number. The mark is removed from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
@@ -47,11 +45,9 @@ pub(in crate::document::file) fn write(
     let mut losses = Losses::default();
     let names = sheet_names(workbook, &mut losses);
     for sheet in workbook.sheets() {
-        losses.add(Lost::Charts, sheet.charts().count());
-        losses.add(Lost::ConditionalFormats, sheet.rules().len());
+        losses.add(Lost::Charts, sheet.charts().filter(|(_, chart)| chart.area(sheet).is_none()).count());
         losses.add(Lost::Filters, usize::from(sheet.shared_filter().is_some()));
     }
-    losses.add(Lost::InputRules, workbook.lists());
     let value = |sheet: &_, key| match values.of(sheet, key) {
         Value::Nothing => Typed::Nothing,
         Value::Number(number) => Typed::Number(number, None),
@@ -137,6 +133,12 @@ impl Writer<'_> {
         out.set_name(&self.sheet.name)?;
         // An empty text is a result too.
         out.set_formula_result_default("");
+        // The usual columns of a file are too narrow for a date or a large amount.
+        if let Some(last) = self.sheet.cells.iter().map(|cell| cell.at.col).max() {
+            let range = LineRange { axis: Axis::Col, at: 0, count: last + 1 };
+            let size = Some(Axis::Col.usual_size());
+            self.write_lines(out, &BookLines { range, size, hidden: false, style: None })?;
+        }
         for lines in &self.sheet.lines {
             self.write_lines(out, lines)?;
         }
@@ -145,6 +147,9 @@ impl Writer<'_> {
             out.set_freeze_panes(self.sheet.frozen.row as u32, self.sheet.frozen.col as u16)?;
         }
         self.write_notes(out)?;
+        charts::write(out, self.sheet, self.losses);
+        rules::write(out, &self.sheet.rules, self.losses);
+        lists::write(out, &self.sheet.lists, self.losses);
         let mut styles: HashMap<Position, &Format> = HashMap::with_capacity(self.sheet.styles.len());
         for (at, style) in &self.sheet.styles {
             styles.extend(self.formats.get(*style).map(|format| (*at, format)));
@@ -241,8 +246,7 @@ impl Writer<'_> {
             }
             *self.merged = merged;
             let format = styles.get(&first(area)).copied().unwrap_or(&plain);
-            let (first_row, last_row) = (area.first_row as u32, area.last_row as u32);
-            let (first_col, last_col) = (area.first_col as u16, area.last_col as u16);
+            let (first_row, first_col, last_row, last_col) = corners(*area);
             match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
                 Ok(_) => {}
                 // Two people may have merged the same cells.

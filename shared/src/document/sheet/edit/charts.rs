@@ -25,14 +25,7 @@ impl SheetDocument {
     ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
         match action {
-            ChartAction::Insert(area) => {
-                if here.charts().count() >= SHEET_CHARTS_MAX {
-                    return Err(EditError::TooLarge);
-                }
-                let new = properties(here, new_chart(here, *area))?;
-                let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
-                self.put_chart(sheet, &format!("{}-{}", base36(client), base36(u64::from(clock))), new)
-            }
+            ChartAction::Insert(area) => self.add_chart(sheet, new_chart(here, *area)),
             ChartAction::Change(id, change) => {
                 here.chart(id).ok_or(EditError::NoChart)?;
                 let changed = properties(here, change.clone())?;
@@ -52,6 +45,17 @@ impl SheetDocument {
                 Ok(edit)
             }
         }
+    }
+
+    /// Adds a chart with these properties.
+    pub(super) fn add_chart(&mut self, sheet: &str, chart: ChartChange) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        if here.charts().count() >= SHEET_CHARTS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let new = properties(here, chart)?;
+        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
+        self.put_chart(sheet, &format!("{}-{}", base36(client), base36(u64::from(clock))), new)
     }
 
     fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<Edit, EditError> {

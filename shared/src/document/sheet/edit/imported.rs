@@ -5,17 +5,18 @@ use std::sync::Arc;
 use yrs::{Any, Map};
 
 use super::cells::shared_key;
-use super::{Area, Axis, EditError};
+use super::{Axis, EditError};
 use crate::document::formula;
 use crate::document::sheet::action::LineRange;
-use crate::document::sheet::book::{Book, BookCell, BookLines, BookNote, BookSheet};
+use crate::document::sheet::book::{Book, BookCell, BookChart, BookLines, BookList, BookNote, BookSheet};
 use crate::document::sheet::cell::Cell;
+use crate::document::sheet::choices::Source;
 use crate::document::sheet::entry::Typed;
 use crate::document::sheet::names::is_usable_name;
 use crate::document::sheet::read::{self, ALL};
-use crate::document::sheet::{Edit, SheetDocument, SheetId, key, notes};
+use crate::document::sheet::{ChartChange, Edit, SheetDocument, SheetId, key, notes};
 use crate::limits::{
-    CELL_TEXT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX,
+    CELL_TEXT_BYTES_MAX, CHOICES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX,
     SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX,
 };
 use crate::protocol::person::Person;
@@ -35,11 +36,21 @@ pub struct NotTaken {
     pub names: usize,
     /// Notes beyond the most that a document has.
     pub notes: usize,
+    /// Charts beyond the most that a sheet has.
+    pub charts: usize,
+    /// Conditional formats that are too many, or cannot be used here.
+    pub rules: usize,
+    /// Lists that are too many, or whose words cannot be found.
+    pub lists: usize,
 }
 
 impl SheetDocument {
     /// Fills a new document. The edit has many short updates, so that nobody waits long for one of them.
     pub fn import(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
+        self.without_history(|document| document.import_book(book))
+    }
+
+    fn import_book(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
         let (mut edit, mut not_taken) = (self.begin(), NotTaken::default());
         // The formulas need all sheets.
         let ids = self.make_sheets(&mut edit, &book.sheets)?;
@@ -51,7 +62,7 @@ impl SheetDocument {
             self.import_lines(&mut edit, id, &sheet.lines, &styles)?;
             self.import_groups(&mut edit, id, &sheet.groups)?;
             self.import_styles(&mut edit, id, sheet, &styles)?;
-            self.import_merges(&mut edit, id, &sheet.merges)?;
+            self.put_merges(&mut edit, id, &sheet.merges)?;
             not_taken.formulas += self.import_cells(&mut edit, id, &sheet.cells)?;
             for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
                 let frozen = self.freeze_lines(id, axis, count)?;
@@ -61,7 +72,46 @@ impl SheetDocument {
         }
         not_taken.names = self.import_names(&mut edit, &book.names)?;
         not_taken.notes = self.import_notes(&mut edit, &ids, &book.sheets)?;
+        for (id, sheet) in ids.iter().zip(&book.sheets) {
+            for chart in &sheet.charts {
+                not_taken.charts += refused(&mut edit, self.import_chart(id, chart))?;
+            }
+            for (area, rule) in &sheet.rules {
+                not_taken.rules += refused(&mut edit, self.add_rule(id, *area, rule))?;
+            }
+            for list in &sheet.lists {
+                not_taken.lists += refused(&mut edit, self.import_list(id, list))?;
+            }
+        }
         Ok((edit, not_taken))
+    }
+
+    fn import_chart(&mut self, sheet: &str, chart: &BookChart) -> Result<Edit, EditError> {
+        let chart = ChartChange {
+            kind: Some(chart.kind),
+            title: Some(chart.title.clone()),
+            data: Some(chart.data),
+            layout: Some(chart.layout),
+            at: Some(chart.at),
+            size: Some(chart.size),
+        };
+        self.add_chart(sheet, chart)
+    }
+
+    fn import_list(&mut self, sheet: &str, list: &BookList) -> Result<Edit, EditError> {
+        // `set_choices` would look through all lists first.
+        if self.workbook.choices.len() >= CHOICES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let typed = match &list.source {
+            // With the comma, the first word cannot be taken for a formula.
+            Source::Words(words) => format!(",{}", words.join(",")),
+            Source::Cells(cells) => {
+                self.workbook.place(cells.trim_start_matches('='), sheet).ok_or(EditError::Name)?;
+                cells.clone()
+            }
+        };
+        self.set_choices(sheet, list.area, &typed, list.strict)
     }
 
     fn make_sheets(&mut self, edit: &mut Edit, sheets: &[BookSheet]) -> Result<Vec<SheetId>, EditError> {
@@ -112,8 +162,8 @@ impl SheetDocument {
             let lines = here.lines(range.axis);
             for line in (range.at..range.at.saturating_add(range.count)).map_while(|at| lines.at(at)) {
                 let id = lines.id(line);
-                if let Some(size) = size {
-                    attributes.push((format!("{id}/h").into(), Any::from(*size)));
+                if let Some(size) = size.filter(|size| *size != range.axis.usual_size()) {
+                    attributes.push((format!("{id}/h").into(), Any::from(size)));
                 }
                 if *hidden {
                     attributes.push((format!("{id}/x").into(), Any::Bool(true)));
@@ -166,18 +216,6 @@ impl SheetDocument {
         };
         let entries = from.styles.iter().filter_map(entry).collect();
         self.insert_all(edit, sheet, key::STYLES, entries)
-    }
-
-    fn import_merges(&mut self, edit: &mut Edit, sheet: &str, merges: &[Area]) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let entry = |area: &Area| {
-            let one = shared_key(here, here.key_at(area.first_row, area.first_col)?);
-            let other = shared_key(here, here.key_at(area.last_row, area.last_col)?);
-            let corners = format!("{one},{other}");
-            Some((one, Any::from(corners)))
-        };
-        let entries = merges.iter().filter_map(entry).collect();
-        self.insert_all(edit, sheet, key::MERGES, entries)
     }
 
     /// Returns the number of formulas that cannot be stored.
@@ -282,6 +320,19 @@ impl SheetDocument {
             })?;
         }
         Ok(())
+    }
+}
+
+/// Adds a part to an edit. Returns 1 if the part was refused, and else 0.
+fn refused(edit: &mut Edit, part: Result<Edit, EditError>) -> Result<usize, EditError> {
+    match part {
+        Ok(part) => {
+            edit.updates.extend(part.updates);
+            edit.changes.extend(part.changes);
+            Ok(0)
+        }
+        Err(broken @ EditError::Broken(_)) => Err(broken),
+        Err(_) => Ok(1),
     }
 }
 

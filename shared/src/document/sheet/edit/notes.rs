@@ -80,7 +80,7 @@ impl SheetDocument {
                 let stored = formula::store(source.trim(), &self.workbook, sheet)?;
                 Source::Cells(formula::stored::with_sheet(&stored, sheet))
             }
-            None => Source::Words(split(source)),
+            None => Source::words(source),
         };
         let is_none = source == Source::Words(Vec::new());
         // Lists of cells that all get another one are gone. Others stay for the rest of their cells.
@@ -116,12 +116,6 @@ impl SheetDocument {
         })?;
         Ok(edit)
     }
-}
-
-/// The words of a list as people type it.
-fn split(words: &str) -> Vec<String> {
-    let words = words.split([',', '\n']).map(str::trim);
-    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
 #[cfg(test)]
