@@ -38,6 +38,10 @@ const SCROLL: (f64, f64) = (137.0, 23.0);
 const EDITS: usize = 260_000;
 const OPENINGS: usize = 5;
 
+/// The allocator of the window.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() {
     let what = std::env::args().nth(1).unwrap_or_default();
     let app = adw::Application::builder().application_id("org.rustidocs.Frames").build();

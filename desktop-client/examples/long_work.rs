@@ -29,6 +29,10 @@ use shared::document::{Kind, SheetDocument};
 /// Time after each step in which the window may still be busy with it.
 const AFTERWARDS: Duration = Duration::from_millis(1500);
 
+/// The allocator of the window.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() {
     let rows = std::env::args().nth(1).map_or(50_000, |rows| rows.parse().expect("a number of rows"));
     let app = adw::Application::builder().application_id("org.rustidocs.LongWork").build();

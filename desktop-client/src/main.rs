@@ -9,6 +9,10 @@ use desktop_client::convert;
 use shared::document::sheet::Locale;
 use tracing_subscriber::EnvFilter;
 
+/// The allocator of the C library would keep the memory of a closed document.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let served = shared::document::engine::serve_if_asked().or_else(shared::document::file::serve_if_asked);
     if let Some(done) = served {

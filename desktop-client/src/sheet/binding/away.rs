@@ -31,6 +31,9 @@ pub(super) const NOT_DONE: &str = "You may not change this sheet any more, so yo
 /// Most jobs that wait for the thread. Only one of them has the document, and the others free memory.
 const JOBS_MAX: usize = 64;
 
+/// Time without jobs after which the thread gives free memory back to the system.
+const IDLE_AFTER: Duration = Duration::from_millis(500);
+
 /// Stack size of the thread, bytes: that of the window's own thread.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
 
@@ -66,7 +69,7 @@ impl Away {
         let started = std::thread::Builder::new()
             .name("document".to_owned())
             .stack_size(STACK_BYTES)
-            .spawn(move || jobs.into_iter().for_each(|job| job()));
+            .spawn(move || do_jobs(&jobs));
         if let Err(error) = started {
             tracing::error!(%error, "no thread for the document");
         }
@@ -259,6 +262,18 @@ impl Binding {
         if !self.is_away() {
             (self.report)(BindingEvent::Busy(false));
         }
+    }
+}
+
+/// Does jobs until the document is closed.
+fn do_jobs(jobs: &mpsc::Receiver<Job>) {
+    for first in jobs {
+        first();
+        while let Ok(job) = jobs.recv_timeout(IDLE_AFTER) {
+            job();
+        }
+        // By itself, the allocator does this only while it is used.
+        mimalloc::collect(true);
     }
 }
 
