@@ -22,7 +22,7 @@ const KEYS: &[(&str, &[&str])] = &[
     ("win.search-documents", &["<Control>k"]),
     ("win.undo", &["<Control>z"]),
     ("win.redo", &["<Control><Shift>z", "<Control>y"]),
-    ("win.find", &["<Control>f"]),
+    ("win.find", &["<Control>f", "<Control>h"]),
     ("win.shortcuts", &["<Control>question"]),
     ("window.close", &["<Control>w", "<Control>q"]),
 ];

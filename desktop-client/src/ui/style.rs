@@ -14,8 +14,9 @@ const CSS: &str = "
 .people { background: none; }
 .people .person { border: none; margin-left: 0; }
 .sheet-tools { padding: 3px 6px 0 6px; }
-.sheet-tools button { min-height: 26px; min-width: 26px; padding: 2px 5px; }
+.sheet-tools button { min-height: 26px; min-width: 26px; padding: 2px 3px; }
 .sheet-tools separator { margin: 5px 4px; }
+popover.long-menu modelbutton { min-height: 26px; }
 popover .chosen { font-weight: bold; }
 .formula-bar entry { min-height: 28px; }
 .cell-editor { background-color: @view_bg_color; outline: 2px solid @accent_bg_color; outline-offset: -2px; }

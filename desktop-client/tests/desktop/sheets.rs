@@ -192,7 +192,7 @@ fn cells_are_found_by_their_words() {
     fills(&ana, "B7", "pine nuts");
     fills(&ana, "D9", "Walnuts");
     ana.goes_to("A1");
-    ana.presses(&["ctrl+f"]);
+    ana.presses(&["ctrl+h"]);
     ana.types("nuts");
     ana.wait_says("1 of 2");
     ana.wait_for("the first", |sight| sight.sheet().as_deref() == Some("B7: pine nuts"));

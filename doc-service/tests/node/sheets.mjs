@@ -58,6 +58,13 @@ const requests = {
     await ana.keyboard.press('Control+z')
     await bothShow('A3', '42')
     await shows(ana, 'B2', 'Ben again')
+    for (const [page, text] of [[ana, 'Ana'], [ben, 'Ben again']]) {
+      await goTo(page, 'B2')
+      await page.keyboard.type(`${text}\n`)
+      await bothShow('B2', text)
+    }
+    await ana.keyboard.press('Control+z')
+    await ana.getByText('That part stays as it is').first().waitFor()
   },
 
   /** Cells come from LibreOffice with their exact values, and go out as text and as a table. */
@@ -183,7 +190,7 @@ const requests = {
     await ana.keyboard.press('Enter')
     await bothShow('H2', 'oak')
 
-    await ana.keyboard.press('Control+f')
+    await ana.keyboard.press('Control+h')
     await ana.keyboard.type('OAK')
     await ana.getByRole('textbox', { name: 'Replace with' }).fill('beech')
     await ana.getByRole('button', { name: 'Replace all' }).click()

@@ -22,6 +22,7 @@ impl Binding {
         let model = model(part);
         self.add_chart_items(&model, GROUP);
         let menu = gtk::PopoverMenu::from_model(Some(&model));
+        menu.add_css_class("long-menu");
         menu.set_has_arrow(false);
         menu.set_halign(gtk::Align::Start);
         menu.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, 1, 1)));
@@ -97,12 +98,14 @@ fn model(part: Part) -> gio::Menu {
         menu.append_section(None, &section);
     };
     section(&[("Cu_t", "cut"), ("_Copy", "copy"), ("_Paste", "paste"), ("C_lear", "clear")]);
+    let mut lines = Vec::new();
     if !matches!(part, Part::Column(_) | Part::ColumnBorder(_)) {
-        section(&[("Insert _Rows Above", "insert-rows"), ("_Delete Rows", "delete-rows")]);
+        lines.extend([("Insert _Rows Above", "insert-rows"), ("_Delete Rows", "delete-rows")]);
     }
     if !matches!(part, Part::Row(_) | Part::RowBorder(_)) {
-        section(&[("Insert C_olumns Before", "insert-cols"), ("D_elete Columns", "delete-cols")]);
+        lines.extend([("Insert C_olumns Before", "insert-cols"), ("D_elete Columns", "delete-cols")]);
     }
+    section(&lines);
     section(&[("_Note…", "note"), ("Dele_te Notes", "delete-notes"), ("Drop-Down L_ist…", "choices")]);
     match part {
         Part::Row(_) | Part::RowBorder(_) => {

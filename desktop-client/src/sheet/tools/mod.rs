@@ -166,6 +166,10 @@ impl Toolbar {
         conditions.set_child(Some(&icon(Icon::Conditions)));
         row.append(&conditions);
 
+        // The theme gives a background to buttons without a plain icon. They would look switched on.
+        std::iter::successors(row.first_child(), WidgetExt::next_sibling)
+            .for_each(|it| it.add_css_class("flat"));
+
         // In a narrow window, the row scrolls. The button with the keyboard focus is always visible.
         let root = gtk::ScrolledWindow::builder()
             .child(&row)

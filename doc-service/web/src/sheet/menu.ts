@@ -2,7 +2,7 @@
 
 import { askForText } from '../ui/dialog'
 import { isMac } from '../ui/dom'
-import type { MenuItem } from '../ui/menu'
+import { grouped, type MenuItem } from '../ui/menu'
 import { words } from '../words'
 import type { Axis } from './messages'
 import { rectangle, type Model } from './model'
@@ -32,13 +32,14 @@ export function menuOf (model: Model, canWrite: boolean, does: Actions): MenuIte
     item(insert, () => does.lines('insert', axis)), item(remove, () => does.lines('delete', axis)),
     ...isWhole ? [item(hide, () => does.lines('hide', axis)), item(show, () => does.lines('show', axis))] : []
   ]
-  return [
+  return grouped([
     item(grid.cut, () => does.copy(true), 'X'), copy, item(grid.paste, does.paste, 'V'), item(grid.clear, does.clear),
-    item(grid.fillDown, () => does.lines('fill', 'rows'), 'D'), item(grid.fillRight, () => does.lines('fill', 'cols'), 'R'),
+    item(grid.fillDown, () => does.lines('fill', 'rows'), 'D'), item(grid.fillRight, () => does.lines('fill', 'cols'), 'R')
+  ], [
     ...wholeCols && !wholeRows ? [] : lines('rows', wholeRows, [grid.insertRows, grid.deleteRows, grid.hideRows, grid.showRows]),
     ...wholeRows && !wholeCols ? [] : lines('cols', wholeCols, [grid.insertCols, grid.deleteCols, grid.hideCols, grid.showCols]),
     item(grid.colWidth, () => askWidth(model, does.widen))
-  ]
+  ])
 }
 
 function askWidth (model: Model, widen: Actions['widen']): void {

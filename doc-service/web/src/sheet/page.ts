@@ -5,7 +5,7 @@ import { person, type Person } from '../person'
 import type { Session } from '../session'
 import { fill, h, isMac, say } from '../ui/dom'
 import { icon, type IconName } from '../ui/icons'
-import { menuButton, openMenu, type MenuItem } from '../ui/menu'
+import { grouped, menuButton, openMenu, type MenuItem } from '../ui/menu'
 import { words } from '../words'
 import { CellTools } from './cell-tools'
 import { Charts, darkness } from './charts'
@@ -270,7 +270,7 @@ export class SheetPage {
 
   private refused ({ code, words: reason }: Note): void {
     const known = words.grid.refusals as Record<string, string>
-    if (['emptied', 'reordered'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
+    if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
     this.say(known[code] ?? words.refused(reason))
     // The page has shown the typed text already.
     this.charts.reset()
@@ -483,7 +483,7 @@ export class SheetPage {
         this.act({ do: 'resize', sheet: this.model.view.sheet, area: this.model.area(), axis: 'cols', pixels })
       }
     })
-    return [...items, ...this.cellTools.items(), ...this.tables.items(), ...this.charts.items()]
+    return grouped(items, [...this.tables.items(), ...this.charts.items()], this.cellTools.items())
   }
 
   private openMenu (x: number, y: number): void {
@@ -557,7 +557,7 @@ export class SheetPage {
       case 'y': this.act({ do: 'redo' }); break
       case 'd': this.lines('fill', 'rows'); break
       case 'r': this.lines('fill', 'cols'); break
-      case 'f': this.find.open(this.canWrite); break
+      case 'f': case 'h': this.find.open(this.canWrite); break
       case 'p': void this.print(); break
       case 'g': this.nameBox.focus(); break
       case 'a': this.select(wholeLines(model, 'rows', 0, model.rows.count - 1), false); break

@@ -36,7 +36,11 @@ export function askSort ({ col: first, names, header }: Columns, active: number,
     list.append(row)
   }
   add(Math.min(names.length - 1, Math.max(0, active - first)))
-  const more = h('button', { type: 'button', class: 'plain', onclick: () => { if (list.childElementCount < KEYS_MAX) add(0) } }, icon('plus'), tables.addColumn)
+  const unused = (): number => {
+    const used = [...list.querySelectorAll<HTMLSelectElement>('.sort-col')].map(select => select.selectedIndex)
+    return Math.max(0, names.findIndex((_, index) => !used.includes(index)))
+  }
+  const more = h('button', { type: 'button', class: 'plain', onclick: () => { if (list.childElementCount < KEYS_MAX) add(unused()) } }, icon('plus'), tables.addColumn)
   const run = async (): Promise<void> => {
     const by = [...list.children].map(row => {
       const [col, way] = row.querySelectorAll('select')

@@ -10,8 +10,14 @@ export interface MenuItem {
   isDangerous?: boolean
   /** The shortcut that does the same. */
   keys?: string
+  /** True if a line is drawn above it. */
+  startsGroup?: boolean
   run: () => void
 }
+
+/** Joins groups of entries, with a line between each two. */
+export const grouped = (...groups: MenuItem[][]): MenuItem[] =>
+  groups.flatMap(group => group.map((item, at) => at === 0 ? { ...item, startsGroup: true } : item))
 
 /** Space between the menu and the edge of the window, pixels. */
 const EDGE = 8
@@ -37,7 +43,8 @@ export function openMenu (label: string, items: MenuItem[], place: Place, on: Ha
     onclick: () => { close(); on.focus(); item.run() }
   }, item.icon !== undefined && icon(item.icon), item.label,
   item.keys !== undefined && h('span', { class: 'keys', 'aria-hidden': 'true' }, item.keys)))
-  const close = openPanel(label, entries, entries, place, on)
+  const content = entries.flatMap((entry, at) => at > 0 && items[at]?.startsGroup === true ? [h('hr'), entry] : [entry])
+  const close = openPanel(label, content, entries, place, on)
   return close
 }
 
