@@ -187,6 +187,7 @@ const requests = {
     await ana.getByText('only what is in its list').waitFor()
     await ana.keyboard.press('Escape')
     await ana.keyboard.press('Alt+ArrowDown')
+    await ana.getByRole('menuitem', { name: 'oak' }).waitFor()
     await ana.keyboard.press('Enter')
     await bothShow('H2', 'oak')
 
