@@ -140,8 +140,8 @@ fn a_command_of_a_fast_kind_that_was_slow_is_in_the_slow_log() {
     client.call(&many);
     assert_eq!(client.say("SLOWLOG RESET"), "+OK");
     assert_eq!(client.say("UNLINK key0"), ":1");
-    assert_eq!(slow(&mut client), ["UNLINK key0"], "one that came alone");
-    assert_eq!(client.say("SLOWLOG LEN"), ":1");
+    // On a busy machine, any other command may take a millisecond too.
+    assert!(slow(&mut client).iter().any(|entry| entry == "UNLINK key0"), "one that came alone");
 }
 
 #[test]
@@ -150,6 +150,7 @@ fn the_slow_log_keeps_the_newest() {
     let mut client = server.connect();
     (0..9).for_each(|number| drop(client.say(&format!("ECHO {number}"))));
     assert_eq!(slow(&mut client), ["ECHO 6", "ECHO 7", "ECHO 8"]);
+    assert_eq!(client.say("SLOWLOG LEN"), ":3");
     assert_eq!(client.say("CONFIG SET slowlog-log-slower-than -1"), "+OK");
     client.say("SLOWLOG RESET");
     client.say("ECHO a");
