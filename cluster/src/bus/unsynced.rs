@@ -164,12 +164,16 @@ mod tests {
         let (source, target, slot) = moving();
         let mut wire = source.wire();
         let port = target.port();
-        let mut migrate = || wire.call(&["MIGRATE", "127.0.0.1", &port, "k", "0", "300", "REPLACE"]);
+        // Only the move that must fail has a short timeout. The others wait for a slow disk.
+        let mut migrate = |takes: bool| {
+            let timeout = if takes { "3000" } else { "300" };
+            wire.call(&["MIGRATE", "127.0.0.1", &port, "k", "0", timeout, "REPLACE"])
+        };
         // The other node takes the key as soon as its own change is on disk. The move then waits for this
         // node only.
         for (node, takes) in [(&source, true), (&target, false)] {
             node.bus().unsynced.pretend(false);
-            let answer = migrate();
+            let answer = migrate(takes);
             assert_eq!(answer.is_ok(), takes, "{answer}");
             let failed = answer.as_error().is_some_and(|error| error.code() == "IOERR");
             assert_eq!(failed, !takes, "{answer}");
@@ -180,6 +184,6 @@ mod tests {
             node.bus().unsynced.pretend(true);
             assert_eq!(source.wire().call(&["GET", "k"]).as_str(), Some("1"), "it is still here");
         }
-        assert!(migrate().is_ok());
+        assert!(migrate(true).is_ok());
     }
 }

@@ -141,7 +141,10 @@ fn bounds_that_the_configuration_sets_are_kept() {
     let mut words = vec!["RPUSH".to_owned(), "l".to_owned()];
     words.extend((0..3).map(|_| "x".repeat(700_000)));
     let mut client = node.server.connect();
-    client.send(&words);
+    // The node may close the connection before all of the request is written.
+    let mut request: Vec<u8> = vec![];
+    shared::resp::write::request(&mut request, &words);
+    client.send_bytes(&request);
     assert!(client.try_read().is_none(), "a request beyond client-query-buffer-limit");
     node.undisturbed();
     assert_eq!(node.bystander.say("EXISTS l"), ":0");

@@ -259,8 +259,10 @@ fn a_waiting_client_is_released_by_its_deadline_or_with_an_error() {
 #[test]
 fn beyond_maxclients_who_comes_is_told_so_and_turned_away() {
     let server = Server::start(&["--maxclients", "5"]);
-    wait::until("the test's own are gone", || server.number("clients", "connected_clients") == 1);
-    let mut clients: Vec<_> = (0..5).map(|_| server.connect()).collect();
+    // One of the five asks. Another connection would still count for a moment after it is closed.
+    let mut clients = vec![server.connect()];
+    wait::until("the test's own are gone", || clients[0].say("INFO clients").contains("connected_clients:1"));
+    clients.extend((1..5).map(|_| server.connect()));
     clients.iter_mut().for_each(|client| assert_eq!(client.say("PING"), "+PONG"));
     let mut refused = server.connect();
     assert_eq!(format!("{:?}", refused.read()), "-ERR max number of clients reached");
@@ -281,8 +283,9 @@ fn an_idle_client_is_disconnected_after_its_time_and_who_listens_or_waits_is_not
     let [mut waiting, mut listener, mut idle] = [server.connect(), server.connect(), server.connect()];
     waiting.send_line("BLPOP l 0");
     listener.say("SUBSCRIBE c");
-    idle.say("PING");
+    // The node counts from the request, not from the moment at which its reply is read.
     let begin = Instant::now();
+    idle.say("PING");
     assert!(idle.try_read().is_none());
     assert!(begin.elapsed() >= Duration::from_millis(900));
     assert_eq!(server.connect().say("PUBLISH c hello"), ":1");

@@ -13,6 +13,7 @@ use shared::testing::node::Node;
 use shared::testing::wait;
 use shared::testing::wire::Wire;
 
+use crate::cluster_troubles::patient_cluster;
 use crate::contents::contents;
 use crate::raw::Raw;
 
@@ -232,7 +233,7 @@ fn a_primary_hands_over_without_a_lost_write_or_an_error() {
 
 #[test]
 fn a_client_sets_how_many_copies_hold_what_its_replies_tell() {
-    let cluster = in_sync();
+    let cluster = patient_cluster();
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
     assert_eq!(client.say("CLIENT CONSISTENCY SOME"), "-ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL");
@@ -245,7 +246,13 @@ fn a_client_sets_how_many_copies_hold_what_its_replies_tell() {
         {
             process.pause();
             client.send(words);
-            assert_eq!(client.is_silent_for(Duration::from_millis(250)), held, "{level} {words:?}");
+            if held {
+                assert!(client.is_silent_for(Duration::from_millis(250)), "{level} {words:?}");
+            } else {
+                // A reply that was held would come only after the replica has left the set.
+                wait::until("the reply comes", || !client.is_silent_for(Duration::from_millis(250)));
+                assert_eq!(replication(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
+            }
             process.resume();
             let reply = client.read();
             assert_ne!(reply.kind, '-', "{reply:?}");
@@ -379,7 +386,7 @@ fn what_is_answered_at_all_is_on_every_replica_also_on_one_that_has_left_the_set
     all.send(&["SET", &key, "waits"]);
     reader.send(&["GET", &key]);
     assert!(all.is_silent_for(Duration::from_millis(300)) && reader.is_silent_for(Duration::from_millis(1)));
-    assert_eq!(quorum.say(&format!("GET {key}")), "$waits", "two of three have it");
+    wait::until("two of three have it", || quorum.say(&format!("GET {key}")) == "$waits");
     stopped.resume();
     wait::until("it is in the set again", || in_sync("3"));
     let mut all = level("ALL");

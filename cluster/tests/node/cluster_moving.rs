@@ -17,6 +17,9 @@ pub(crate) fn tag_below(bound: u16) -> (String, u16) {
     (tag, slot)
 }
 
+/// Options for tests that stop a node which must not fail meanwhile.
+const PATIENT: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "10000"];
+
 /// The name of a node.
 pub(crate) fn id(wire: &mut Wire) -> String {
     wire.call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
@@ -114,16 +117,16 @@ fn a_slot_moves_by_hand(program: Program) -> Vec<String> {
         (0, "INCR {t}none"),
         (0, "EXEC"),
         // The keys move one by one.
-        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 1000 KEYS {t}a"),
+        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 5000 KEYS {t}a"),
         (0, "MIGRATE 127.0.0.1 PORT1 '' 1x 1000 KEYS {t}a"),
-        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 1000 SOON"),
-        (0, "MIGRATE 127.0.0.1 PORT1 {t}none 0 1000"),
+        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 5000 SOON"),
+        (0, "MIGRATE 127.0.0.1 PORT1 {t}none 0 5000"),
         (0, "MIGRATE 127.0.0.1 1 {t}a 0 100"),
-        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 1000 COPY"),
+        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 5000 COPY"),
         (0, "GET {t}a"),
-        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 1000"),
-        (0, "MIGRATE 127.0.0.1 PORT1 '' 0 1000 REPLACE KEYS {t}a {t}list {t}none {t}soon {t}a"),
-        (0, "MIGRATE 127.0.0.1 PORT1 '' 0 1000 KEYS {t}a {t}list"),
+        (0, "MIGRATE 127.0.0.1 PORT1 {t}a 0 5000"),
+        (0, "MIGRATE 127.0.0.1 PORT1 '' 0 5000 REPLACE KEYS {t}a {t}list {t}none {t}soon {t}a"),
+        (0, "MIGRATE 127.0.0.1 PORT1 '' 0 5000 KEYS {t}a {t}list"),
         (0, "GET {t}a"),
         (0, "CLUSTER COUNTKEYSINSLOT #"),
         (1, "ASKING"),
@@ -249,8 +252,7 @@ fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_it
 }
 
 /// A slot of the first node that is moving to the second, with one key.
-fn moving() -> (Cluster, String) {
-    let cluster = Cluster::ours(3, 0);
+fn moving(cluster: Cluster) -> (Cluster, String) {
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
     let (tag, slot) = tag_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
@@ -263,12 +265,13 @@ fn moving() -> (Cluster, String) {
 
 #[test]
 fn who_wants_a_key_that_is_on_its_way_waits_and_gets_it_where_it_is_then() {
-    let (cluster, key) = moving();
+    let (cluster, key) = moving(Cluster::with_options(Program::Ours, 3, 0, &PATIENT));
     let port = cluster.node(1).port().to_string();
     let target = cluster.node(1).process().expect("it runs");
     target.pause();
     let (mut migrating, mut wanting) = (cluster.node(0).wire(), cluster.node(0).wire());
-    migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "1000"]);
+    // The next steps must all happen before this timeout.
+    migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "3000"]);
     let slot = Slot::of_key(key.as_bytes()).to_string();
     wait::until("the key is on its way", || {
         cluster.node(0).wire().call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(0)
@@ -300,7 +303,7 @@ fn who_wants_a_key_that_is_on_its_way_waits_and_gets_it_where_it_is_then() {
 
 #[test]
 fn a_key_that_has_moved_survives_a_crash_of_either_node() {
-    let (mut cluster, key) = moving();
+    let (mut cluster, key) = moving(Cluster::ours(3, 0));
     let port = cluster.node(1).port().to_string();
     assert!(cluster.node(0).wire().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
     for node in [1, 0] {
@@ -337,7 +340,7 @@ fn stand_in(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
 
 #[test]
 fn a_key_of_a_migrating_slot_is_on_its_way_until_the_other_node_says_that_it_keeps_it() {
-    let (cluster, key) = moving();
+    let (cluster, key) = moving(Cluster::ours(3, 0));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
     let slot = Slot::of_key(key.as_bytes()).to_string();
@@ -401,7 +404,7 @@ fn a_key_stays_where_it_is_when_the_other_node_took_it_but_cannot_say_that_it_ke
 fn who_has_so_many_claims_to_make_that_their_owner_answers_slowly_lets_the_next_order_wait() {
     // The largest number of claims at the same time (slot_migration/claims), and one more.
     let slots: Vec<String> = (0..33).map(|slot: u16| slot.to_string()).collect();
-    let cluster = Cluster::ours(3, 0);
+    let cluster = Cluster::with_options(Program::Ours, 3, 0, &PATIENT);
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     for slot in &slots {

@@ -98,7 +98,7 @@ impl BrokenOff {
         assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &target_id]).is_ok());
         let port = cluster.node(to).port().to_string();
         for gone in &keys[..2] {
-            assert!(source.call(&["MIGRATE", "127.0.0.1", &port, gone, "0", "1000"]).is_ok());
+            assert!(source.call(&["MIGRATE", "127.0.0.1", &port, gone, "0", "5000"]).is_ok());
         }
         BrokenOff { cluster, slot, keys, from, to }
     }
@@ -138,7 +138,7 @@ fn redis_cli_ends_a_move_that_left_a_key_on_both_nodes() {
     let BrokenOff { cluster, keys, from, to, .. } = BrokenOff::new(0);
     let (mut source, port) = (cluster.node(from).wire(), cluster.node(to).port().to_string());
     assert_eq!(source.call(&["PEXPIRE", &keys[2], "1000000"]).as_int(), Some(1));
-    assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &keys[2], "0", "1000", "COPY"]).is_ok());
+    assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &keys[2], "0", "5000", "COPY"]).is_ok());
     fix(&cluster, &keys);
     assert_eq!(cluster.owner_of(&keys[0]), to);
 }

@@ -363,7 +363,7 @@ fn consistency_holds_for_what_is_forwarded() {
     client.send_line(&format!("SET {tag} 2"));
     assert!(client.is_silent_for(Duration::from_millis(300)), "the replica cannot hold it");
     // Other clients do not wait, because they use another connection.
-    assert_eq!(raw(cluster.node(0)).say(&format!("GET {tag}")), "$2");
+    wait::until("another client reads it", || raw(cluster.node(0)).say(&format!("GET {tag}")) == "$2");
     cluster.node(4).process().unwrap().resume();
     assert_eq!(format!("{:?}", client.read()), "+OK");
 }

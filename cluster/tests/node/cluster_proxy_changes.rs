@@ -315,7 +315,9 @@ fn when_an_owner_is_killed_writes_go_on_through_other_nodes_and_none_is_done_twi
             .collect();
         let _ends = Ends(&over);
         let mut watcher = raw(cluster.node(2));
-        wait::until("it counts", || watcher.say(&format!("GET {}", keys[1])).as_str() > "$50");
+        wait::until("it counts", || {
+            watcher.say(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)
+        });
         cluster.node_mut(1).kill();
         let killed = Instant::now();
         wait::until("writes go on", || watcher.say(&format!("SET {{{}}}other 1", keys[1])) == "+OK");

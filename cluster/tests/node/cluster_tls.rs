@@ -197,8 +197,11 @@ fn clients_are_told_the_ports_that_fit_their_connection() {
         let plain = said(cli.args(["-p", &plain_port]).args(command));
         let owner = cluster.node(cluster.owner_of("foo"));
         let (port, tls_port) = (owner.port().to_string(), owner.tls_port().to_string());
-        assert!(encrypted.contains(&tls_port) && !encrypted.contains(&port), "{tls_port}: {encrypted}");
-        assert!(plain.contains(&port) && !plain.contains(&tls_port), "{port}: {plain}");
+        // The name of a node or the time of a ping may contain the digits of a port.
+        let has =
+            |text: &str, port: &str| text.split(|c: char| !c.is_alphanumeric()).any(|word| word == port);
+        assert!(has(&encrypted, &tls_port) && !has(&encrypted, &port), "{tls_port}: {encrypted}");
+        assert!(has(&plain, &port) && !has(&plain, &tls_port), "{port}: {plain}");
     }
     let announced = cluster.node(2).wire().call(&["CONFIG", "SET", "cluster-announce-tls-port", "7777"]);
     assert!(announced.is_ok(), "{announced}");

@@ -33,6 +33,15 @@ fn cluster() -> Cluster {
     cluster
 }
 
+/// The same with a longer node timeout. With the usual one, a replica that keeps a client waiting leaves
+/// the in-sync set after half a second, and then it cannot take over.
+pub(crate) fn patient_cluster() -> Cluster {
+    let options = ["--appendonly", "yes", "--cluster-node-timeout", "3000"];
+    let cluster = Cluster::with_options(Program::Ours, 3, 1, &options);
+    cluster.nodes()[..3].iter().for_each(in_sync);
+    cluster
+}
+
 /// A hash tag whose slot belongs to the first primary.
 fn tag(cluster: &Cluster) -> String {
     (0..).map(|n| format!("t{n}")).find(|tag| cluster.owner_of(tag) == 0).unwrap()
@@ -222,7 +231,7 @@ fn what_was_answered_at_one_is_read_out_of_the_sockets_by_a_replica_that_stalled
     // The same duration as in the measurement of lost writes. It is long enough for the replica to notice
     // that it was stopped, and for its system to receive everything.
     const STALL: Duration = Duration::from_millis(500);
-    let mut cluster = cluster();
+    let mut cluster = patient_cluster();
     let tag = tag(&cluster);
     let mut client = raw(cluster.node(0));
     assert_eq!(client.say(&format!("SET {{{tag}}}:first 1")), "+OK");
@@ -245,7 +254,7 @@ fn what_was_answered_at_one_is_read_out_of_the_sockets_by_a_replica_that_stalled
 #[test]
 fn what_was_answered_at_quorum_or_saved_survives_a_replica_that_stalled_before_the_kill() {
     const STALL: Duration = Duration::from_millis(500);
-    let mut cluster = cluster();
+    let mut cluster = patient_cluster();
     let tag = tag(&cluster);
     let port = cluster.node(0).port();
     let key = format!("{{{tag}}}:saved");

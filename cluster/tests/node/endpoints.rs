@@ -28,10 +28,13 @@ fn told(cluster: &Cluster) -> Vec<String> {
     let nodes = String::from_utf8_lossy(&nodes).into_owned();
     told.extend(nodes.lines().map(|line| line.split(' ').nth(1).unwrap().to_owned()));
     for text in &mut told {
+        // All names go first, because a name may contain the digits of a port.
         for node in cluster.nodes() {
             let id = node.wire().call(&["CLUSTER", "MYID"]);
-            *text =
-                text.replace(id.as_str().unwrap(), "ID").replace(&(node.port() + 10_000).to_string(), "BUS");
+            *text = text.replace(id.as_str().unwrap(), "ID");
+        }
+        for node in cluster.nodes() {
+            *text = text.replace(&(node.port() + 10_000).to_string(), "BUS");
             *text = text.replace(&node.port().to_string(), "PORT");
         }
     }

@@ -26,12 +26,13 @@ fn a_key_is_given_back_whichever_way_it_got_its_deadline() {
     client.say("RPUSH list v");
     client.say("SET far v EX 1000");
     client.say("SET over v EX 1000");
-    let now_ms = shared::rt::time::now_ms();
+    // A deadline that has passed when it arrives deletes the key, and that does not count as expiry.
+    let soon_ms = shared::rt::time::now_ms() + 3_000;
     let given_later = [
         "PEXPIRE f 50".to_owned(),
         "EXPIRE g 1".to_owned(),
-        format!("PEXPIREAT h {}", now_ms + 50),
-        format!("EXPIREAT i {}", now_ms / 1_000 + 1),
+        format!("PEXPIREAT h {soon_ms}"),
+        format!("EXPIREAT i {}", soon_ms / 1_000 + 1),
         "PEXPIRE list 50".to_owned(),
         "PEXPIRE far 50".to_owned(),
     ];
@@ -48,8 +49,9 @@ fn a_key_whose_deadline_was_taken_away_or_moved_stays() {
     let server = Server::start(&[]);
     let mut client = server.connect();
     let keys = ["persisted", "moved", "set", "getex", "renamed", "copied", "returned"];
-    keys.iter().for_each(|key| assert_eq!(client.say(&format!("SET {key} v PX 1000")), "+OK"));
-    assert_eq!(client.say("SET last v PX 1300"), "+OK");
+    // Even a busy machine changes all of them in this time.
+    keys.iter().for_each(|key| assert_eq!(client.say(&format!("SET {key} v PX 3000")), "+OK"));
+    assert_eq!(client.say("SET last v PX 3300"), "+OK");
     assert_eq!(client.say("PERSIST persisted"), ":1");
     assert_eq!(client.say("EXPIRE moved 1000"), ":1");
     assert_eq!(client.say("SET set w"), "+OK");

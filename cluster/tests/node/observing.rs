@@ -135,7 +135,8 @@ fn a_command_of_a_fast_kind_that_was_slow_is_in_the_slow_log() {
     let mut many = vec!["EXISTS".to_owned()];
     many.extend((0..200_000).map(|number| format!("key{number}")));
     assert_eq!(format!("{:?}", client.call(&many)), ":0");
-    assert!(slow(&mut client)[0].starts_with("EXISTS key0 key1 "), "a long request");
+    // The PING that found the node ready may be in the log before it.
+    assert!(slow(&mut client).iter().any(|entry| entry.starts_with("EXISTS key0 key1 ")), "a long request");
     many[0] = "SADD".to_owned();
     client.call(&many);
     assert_eq!(client.say("SLOWLOG RESET"), "+OK");

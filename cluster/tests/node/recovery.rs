@@ -43,6 +43,16 @@ fn every_kind_of_effect_comes_back_after_a_kill_also_through_a_rewritten_log() {
             |number, words: &[Vec<u8>]| number == COMMANDS / 2 || !words[0].eq_ignore_ascii_case(b"flushall");
         let commands = commands.filter(|(number, words)| wanted(*number, words)).map(|(_, words)| words);
         client.call_all(&commands.collect::<Vec<_>>());
+        // There are only about 15 keys of strings, and the last commands may have removed many of them.
+        wait::until("there are keys to compare", || {
+            let enough = client.call(&["KEYS", "*"]).items.len() > 10;
+            if !enough {
+                let more = std::iter::repeat_with(|| generator.command()).take(20);
+                let more = more.filter(|words| !words[0].eq_ignore_ascii_case(b"flushall"));
+                client.call_all(&more.collect::<Vec<_>>());
+            }
+            enough
+        });
         if round == 1 {
             assert_eq!(client.say("BGREWRITEAOF"), "+Background append only file rewriting started");
             wait::until("the log is rewritten", || {
@@ -107,9 +117,10 @@ fn deadlines_hold_over_a_kill() {
     client.say("RPUSH list x");
     client.say("PEXPIRE list 400");
     client.say("SET gone v PX 1");
-    client.say("SET kept v PX 400");
+    // These two must still live at the next command, also on a busy machine.
+    client.say("SET kept v PX 3000");
     client.say("PERSIST kept");
-    client.say("SET again v PX 400");
+    client.say("SET again v PX 3000");
     client.say("SET again v2 KEEPTTL");
     let far = client.say("PEXPIRETIME far");
     wait::until("it has expired", || client.say("EXISTS gone") == ":0");

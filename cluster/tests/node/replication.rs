@@ -404,8 +404,8 @@ fn a_link_that_breaks_while_ranges_come_leaves_no_part_that_counts_as_the_whole(
         for line in list.lines().filter(|line| line.contains("cmd=replsync")) {
             let id = line.split(' ').next().unwrap().trim_start_matches("id=").to_owned();
             if replica.info("replication", "master_sync_in_progress") == "1" {
-                assert_eq!(client.say(&format!("CLIENT KILL ID {id}")), ":1");
-                broken += 1;
+                // The list may still have shown the link that was killed before.
+                broken += usize::from(client.say(&format!("CLIENT KILL ID {id}")) == ":1");
             }
         }
         broken >= 3 || replica.number("replication", "ranges_received") >= 12

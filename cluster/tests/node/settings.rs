@@ -318,12 +318,15 @@ fn a_small_node_is_not_fragmented_unless_every_byte_counts() {
 #[test]
 fn use_is_counted_as_slowly_as_settings_say() {
     let frequency = |factor: &str| {
-        let server = Server::start(&["--maxmemory-policy", "allkeys-lfu", "--lfu-log-factor", factor]);
+        // With the default, the frequency falls whenever a minute of the clock ends.
+        let options =
+            ["--maxmemory-policy", "allkeys-lfu", "--lfu-log-factor", factor, "--lfu-decay-time", "60"];
+        let server = Server::start(&options);
         let mut client = server.connect();
         client.say("SET k v");
         (0..200).for_each(|_| drop(client.say("GET k")));
         let told = client.say("OBJECT FREQ k");
-        // The frequency falls by one each minute or never, but not within a test.
+        // The frequency falls by one each hour or never, but not within a test.
         assert_eq!(client.say("CONFIG SET lfu-decay-time 0"), "+OK");
         assert_eq!(client.say("OBJECT FREQ k"), told);
         told[1..].parse::<u64>().unwrap()

@@ -7,6 +7,7 @@
 use crate::raw::{Frame, Raw};
 use crate::templates::{Generator, collections, strings};
 use shared::rt::rng::{Rng, random_u64};
+use shared::rt::time::now_ms;
 use shared::testing::node::Program;
 use shared::testing::{Node, TempFolder};
 use std::collections::BTreeMap;
@@ -139,13 +140,23 @@ fn commands_on_strings_and_keys_change_and_use_what_they_do_in_redis() {
     run(strings::TEMPLATES);
 }
 
+/// The clock by which a server counts idle times, seconds. That of Redis lags behind the wall clock.
+fn clock_s(program: Program, client: &mut Raw) -> u64 {
+    if program == Program::Ours {
+        return now_ms() / 1_000;
+    }
+    let info = String::from_utf8(client.call(&["INFO", "server"]).text).unwrap();
+    info.lines().find_map(|line| line.strip_prefix("lru_clock:")).unwrap().parse().unwrap()
+}
+
 #[test]
 fn restore_sets_when_or_how_often_a_key_was_used() {
     let folder = TempFolder::new("side-effects");
     let options = ["--lfu-decay-time", "0"];
-    let told = [Program::Ours, Program::Redis].map(|program| {
+    let [ours, redis] = [Program::Ours, Program::Redis].map(|program| {
         let node = Node::start_in(program, folder.path(), &options);
         let mut client = Raw::connect(node.port(), false);
+        let began_s = clock_s(program, &mut client);
         client.say("SET k v");
         let dump = client.call(&["DUMP", "k"]).text;
         let mut told = vec![];
@@ -167,12 +178,18 @@ fn restore_sets_when_or_how_often_a_key_was_used() {
                 let words: Vec<_> = words.chain(options.split(' ').map(str::as_bytes)).collect();
                 let restored = client.call(&words);
                 let what = if policy == "allkeys-lfu" { "FREQ" } else { "IDLETIME" };
-                // The clock may advance meanwhile.
-                let used = client.say(&format!("OBJECT {what} k")).replace(":101", ":100");
-                told.push(format!("{policy} {options}: {restored:?} {used}"));
+                let used = client.say(&format!("OBJECT {what} k"));
+                let used: u64 = used.strip_prefix(':').expect(&used).parse().unwrap();
+                // An idle time has grown by at most the seconds that have ticked. Mostly there are none.
+                let ticked = if what == "FREQ" { 0 } else { clock_s(program, &mut client) - began_s };
+                told.push((format!("{policy} {options}: {restored:?}"), used.saturating_sub(ticked)..=used));
             }
         }
         told
     });
-    assert_eq!(told[0], told[1]);
+    for ((ours, here), (redis, there)) in ours.iter().zip(&redis) {
+        assert_eq!(ours, redis);
+        let overlap = here.start() <= there.end() && there.start() <= here.end();
+        assert!(overlap, "{ours}: ours {here:?}, redis {there:?}");
+    }
 }

@@ -178,9 +178,10 @@ fn watching_ends_with_unwatch_discard_and_exec() {
 
 #[test]
 fn a_watched_key_that_expires_is_a_change_even_if_nobody_asked_for_it() {
+    // The key must still live at WATCH, also on a busy machine.
     alike(
         &[],
-        "a SET k 1 PX 700
+        "a SET k 1 PX 2500
          a WATCH k
          b ! EXISTS k :0
          a MULTI
@@ -189,7 +190,7 @@ fn a_watched_key_that_expires_is_a_change_even_if_nobody_asked_for_it() {
     );
     let server = Server::start(&[]);
     let mut client = server.connect();
-    assert_eq!(client.say("SET k 1 PX 700"), "+OK");
+    assert_eq!(client.say("SET k 1 PX 2500"), "+OK");
     assert_eq!(client.say("WATCH k"), "+OK");
     wait::until("the key is given back", || server.number("stats", "expired_keys") == 1);
     assert_eq!([client.say("MULTI"), client.say("PING"), client.say("EXEC")], ["+OK", "+QUEUED", "*null[]"]);

@@ -177,6 +177,14 @@ impl Cluster {
                 info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
             });
         }
+        // The other nodes hear of a new replica only over the bus.
+        let replicas = self.nodes.len() - self.primaries;
+        for wire in &mut wires {
+            wait::until("all know the replicas", || {
+                let nodes = wire.call(&["CLUSTER", "NODES"]);
+                nodes.as_str().is_some_and(|nodes| nodes.matches("slave").count() == replicas)
+            });
+        }
         self.wait_ok();
     }
 }

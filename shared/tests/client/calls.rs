@@ -302,6 +302,9 @@ fn calls_and_subscriptions_follow_a_failover() {
             .await
             .unwrap();
         let owner = cluster.owner_of("doc:{notes}");
+        // WAIT may have timed out: Redis begins to feed a new replica up to a second after its first sync.
+        let mut replica = cluster.node(3 + owner).wire();
+        shared::testing::wait::until("the replica has it", || replica.call(&["DBSIZE"]).as_int() == Some(1));
         cluster.node_mut(owner).kill();
         assert_eq!(client.call(get("doc:{notes}")).await.unwrap().as_str(), Some("before"));
         assert!(client.call(set("doc:{notes}", "after")).await.unwrap().is_ok());

@@ -147,18 +147,11 @@ fn a_slow_reader_loses_messages_and_is_told() {
         let mut slow = client.subscribe("c").await.unwrap();
         let mut fast = client.subscribe("c").await.unwrap();
         const MESSAGES: usize = 3 * shared::limits::SUBSCRIPTION_MESSAGES_MAX;
-        let publishing = tokio::spawn({
-            let client = client.clone();
-            async move {
-                for n in 0..MESSAGES {
-                    client.call(Command::new("PUBLISH").arg("c").int(n as i64)).await.unwrap();
-                }
-            }
-        });
+        // The fast one reads each message before the next is published, so a stall cannot make it slow too.
         for n in 0..MESSAGES {
+            client.call(Command::new("PUBLISH").arg("c").int(n as i64)).await.unwrap();
             assert_eq!(next_payload(&mut fast).await, n.to_string());
         }
-        publishing.await.unwrap();
         for n in 0..shared::limits::SUBSCRIPTION_MESSAGES_MAX {
             assert_eq!(next_payload(&mut slow).await, n.to_string());
         }

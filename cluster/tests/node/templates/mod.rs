@@ -217,6 +217,10 @@ impl Generator {
             1 => "-1".into(),
             2 => "abc".into(),
             3 => "9223372036854775807".into(),
+            // As milliseconds from now it is valid. Of two equal ones, the clock would decide which is later.
+            4 if from == 0 && per_second > 1 => {
+                format!("{}", 9_223_372_036_854_775 - 100_000 * self.deadlines)
+            }
             4 => "9223372036854775".into(),
             5 => "-9223372036854775808".into(),
             6 => "1.5".into(),
