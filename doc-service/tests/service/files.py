@@ -1,4 +1,5 @@
 # Writes the same workbook with openpyxl, pandas or XlsxWriter: python3 files.py WRITER FILE
+# With "arrays" in place of a writer, it writes array formulas of a fixed size, without values.
 
 import datetime
 import sys
@@ -20,6 +21,19 @@ if writer == "openpyxl":
     first.column_dimensions["A"].width = 30
     first.merge_cells("D1:E2")
     book.create_sheet("Other")["B2"] = 0.5
+    book.save(file)
+elif writer == "arrays":
+    import openpyxl
+
+    book = openpyxl.Workbook()
+    sheet = book.active
+    sheet.title = "Rows & columns"
+    for row in (3, 4, 5):
+        sheet.cell(row, 1, row)
+    for area, formula in [("C3:C5", "=A3:A5*2"), ("D3:D5", "=SUM(A3:A5)"), ("E3:F5", "=A3:A5+1")]:
+        sheet[area[:2]] = formula
+        sheet.formula_attributes[area[:2]] = {"t": "array", "ref": area}
+    sheet["A6"] = "=SUM(C3:F5)"
     book.save(file)
 elif writer == "pandas":
     import pandas

@@ -106,6 +106,25 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
 }
 
 #[test]
+fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
+    let (stage, folder) = (Stage::ours(), TempFolder::new("arrays"));
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
+    run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
+    let file = |name: &str| folder.path().join(name);
+    fs::create_dir(file("office")).unwrap();
+    for format in ["xlsx", "ods", "csv"] {
+        office::convert(format, &[&file("arrays.xlsx")], &file("office"));
+    }
+    let theirs = fs::read_to_string(file("office/arrays.csv")).unwrap();
+    assert!(theirs.contains("5,,10,12,6,6\n90,"), "{theirs}");
+    for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.ods"] {
+        let made = import(&stage.service, "title=Arrays", &fs::read(file(name)).unwrap());
+        let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
+        assert_eq!(request(&stage.service, "GET", &path, None).body, theirs, "{name}");
+    }
+}
+
+#[test]
 fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() {
     let (stage, folder) = (Stage::ours(), TempFolder::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");

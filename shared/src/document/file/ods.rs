@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
+use quick_xml::escape::unescape;
 use quick_xml::events::Event;
 
+use super::arrays::Arrays;
 use super::losses::{Losses, Lost};
-use super::package::{Package, attribute, damaged};
+use super::package::{Package, attribute, damaged, number};
 use super::{FileError, moment};
 use crate::document::sheet::book::{Book, BookCell, BookSheet};
-use crate::document::sheet::{Locale, Position, Style, Typed};
+use crate::document::sheet::{Area, Locale, Position, Style, Typed};
+use crate::limits::SHEET_ROWS_MAX;
 
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileError> {
@@ -24,6 +27,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
         package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
     );
     count_lost(&mut package, &mut losses)?;
+    let arrays = arrays(&mut package)?;
     let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(refused)?;
     for sheet in workbook.sheets_metadata().to_vec() {
         losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
@@ -57,7 +61,10 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
             cell.formula = typed(formula);
             losses.add(Lost::Formulas, usize::from(cell.formula.is_none()));
         }
-        let cells = cells.into_values().collect();
+        let mut cells = cells.into_values().collect();
+        if let Some(arrays) = arrays.get(&sheet.name) {
+            arrays.spill(&mut cells);
+        }
         book.sheets.push(BookSheet { name: sheet.name, cells, styles, ..BookSheet::default() });
     }
     let names = workbook.defined_names().iter();
@@ -65,6 +72,36 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
     book.names = named.collect();
     losses.add(Lost::Names, workbook.defined_names().len() - book.names.len());
     Ok((book, losses))
+}
+
+/// Returns the array formulas by the names of their sheets.
+fn arrays(package: &mut Package<'_>) -> Result<BTreeMap<String, Arrays>, FileError> {
+    let mut found: BTreeMap<String, Arrays> = BTreeMap::new();
+    let (mut sheet, mut at, mut next_row) = (String::new(), Position::default(), 0);
+    package.elements("content.xml", |element| {
+        let count = |name: &str| number::<usize>(element, name).map(|count| count.clamp(1, SHEET_ROWS_MAX));
+        match element.local_name().as_ref() {
+            "table" => {
+                let name = attribute(element, "name").unwrap_or_default();
+                (sheet, next_row) = (unescape(&name).map_err(damaged)?.into_owned(), 0);
+            }
+            "table-row" => {
+                at = Position { row: next_row, col: 0 };
+                next_row += count("number-rows-repeated").unwrap_or(1);
+            }
+            "table-cell" | "covered-table-cell" => {
+                if let Some(rows) = count("number-matrix-rows-spanned") {
+                    let cols = count("number-matrix-columns-spanned").unwrap_or(1);
+                    let last = Position { row: at.row + rows - 1, col: at.col + cols - 1 };
+                    found.entry(sheet.clone()).or_default().add(Area::between(at, last), true)?;
+                }
+                at.col += count("number-columns-repeated").unwrap_or(1);
+            }
+            _ => {}
+        }
+        Ok(())
+    })?;
+    Ok(found)
 }
 
 /// Counts the parts around the values that are not kept.

@@ -1,13 +1,12 @@
 //! Everything around the values of a sheet: styles, sizes, frozen lines and merged cells. Counts the parts
 //! that are not kept.
 
-use std::collections::HashSet;
-
 use quick_xml::events::BytesStart;
 
 use super::address::areas;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::document::file::FileError;
+use crate::document::file::arrays::Arrays;
 use crate::document::file::losses::{Losses, Lost};
 use crate::document::file::package::{Package, attribute, flag, number};
 use crate::document::sheet::action::LineRange;
@@ -36,8 +35,9 @@ pub(super) struct Layout {
     pub(super) has_lists: bool,
     /// Levels of grouped rows, and of grouped columns.
     levels: [Levels; 2],
-    /// Cells that are filled by an array formula in another cell.
-    pub(super) covered: HashSet<Position>,
+    pub(super) arrays: Arrays,
+    /// True if the current cell has metadata. It marks an array formula that spills.
+    is_dynamic: bool,
     /// The first cell in view.
     in_view: Position,
     /// Position of the next cell, if it does not say its own.
@@ -60,11 +60,8 @@ impl Layout {
             "row" => self.take_row(element),
             "col" => self.take_columns(element),
             "f" if attribute(element, "t").as_deref() == Some("array") => {
-                if let Some(area) = area(element).filter(|area| area.cells() > 1) {
-                    if self.covered.len().saturating_add(area.cells()) > SHEET_CELLS_MAX {
-                        return Err(too_many("cells of array formulas"));
-                    }
-                    self.covered.extend(area.positions().skip(1));
+                if let Some(area) = area(element) {
+                    self.arrays.add(area, !self.is_dynamic)?;
                 }
             }
             "mergeCell" => {
@@ -114,6 +111,7 @@ impl Layout {
         if let Some(at) = attribute(element, "r").and_then(|name| Position::named(&name)) {
             self.next = at;
         }
+        self.is_dynamic = attribute(element, "cm").is_some();
         let style: usize = number(element, "s").unwrap_or(0);
         if style > 0 || self.has_line_styles {
             if self.styles.len() >= SHEET_CELLS_MAX {

@@ -42,7 +42,7 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
     losses.add(Lost::RichTexts, rich_texts);
     let parts = sheet_parts(&mut package)?;
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
-    let (mut book, mut fonts) = (Book::default(), BTreeSet::new());
+    let (mut book, mut fonts, mut all_arrays) = (Book::default(), BTreeSet::new(), Vec::new());
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
@@ -67,12 +67,13 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
             }
             let at = Position { row: found.pos.0 as usize, col: found.pos.1 as usize };
             let formula = found.formula.filter(|formula| !formula.is_empty());
-            if let Some(cell) = cell(at, found.value, formula, shift, &layout) {
+            if let Some(cell) = cell(at, found.value, formula, shift) {
                 cells.push(cell);
             }
         }
         let groups = layout.take_groups(&mut losses);
-        let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, .. } = layout;
+        let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, arrays, .. } = layout;
+        all_arrays.push(arrays);
         losses.add(Lost::Fonts, usize::from(styles.iter().any(|(_, style)| fonts.contains(style))));
         // Many programs write a style where nothing is special.
         let is_plain = |style: usize| book.styles.get(style).is_none_or(|style| *style == Style::default());
@@ -94,6 +95,7 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
     let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
     losses.add(Lost::Formulas, drop_foreign_references(&mut book));
+    book.sheets.iter_mut().zip(all_arrays).for_each(|(sheet, arrays)| arrays.spill(&mut sheet.cells));
     let (names, others) = names(workbook.defined_names());
     losses.add(Lost::Names, others);
     book.names = names;
@@ -129,17 +131,7 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
     Ok(parts)
 }
 
-fn cell(
-    at: Position,
-    value: DataRef<'_>,
-    formula: Option<String>,
-    shift: f64,
-    layout: &Layout,
-) -> Option<BookCell> {
-    // The formula in another cell fills this one.
-    if layout.covered.contains(&at) {
-        return None;
-    }
+fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> Option<BookCell> {
     // A constant error is a formula here.
     let formula = match (&value, formula) {
         (DataRef::Error(error), None) => Some(error.to_string()),
