@@ -311,7 +311,7 @@ pub struct Note {
     pub n: u64,
     /// Word for the reason.
     pub code: &'static str,
-    /// The reason in English.
+    /// The reason in English. For the code `torn`, the cells to check.
     pub words: String,
 }
 

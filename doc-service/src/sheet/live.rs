@@ -391,6 +391,10 @@ impl Live {
                     let note = Note { n: 0, code: "reordered", words: REORDERED.to_owned() };
                     self.viewers_of(sheet).for_each(|viewer| viewer.tell(note.clone()));
                 }
+                Change::Torn(names) => {
+                    let note = Note { n: 0, code: "torn", words: names.clone() };
+                    self.viewers.values_mut().for_each(|viewer| viewer.tell(note.clone()));
+                }
                 Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) => self.touch(sheet, keys),
                 Change::Styles(sheet, None) | Change::Merges(sheet) => {
                     self.viewers_of(sheet).for_each(|viewer| viewer.stale.looks());

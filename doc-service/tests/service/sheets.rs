@@ -3,7 +3,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use shared::document::SheetDocument;
+use shared::document::sheet::Area;
+use shared::document::sheet::genesis::FIRST_SHEET;
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX};
+use shared::protocol::Message;
 use shared::protocol::person::PALETTE;
 use shared::rt::time::Instant;
 use shared::testing::wait;
@@ -13,6 +17,7 @@ use crate::support::browser::{Browser, area};
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
 use crate::support::stage::Stage;
+use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// A service with an empty sheet `budget`.
@@ -86,6 +91,21 @@ async fn a_text_goes_to_its_row_though_somebody_inserts_rows_meanwhile() {
     ben.does(json!({ "do": "delete", "area": area("A5", "A5"), "axis": "rows" })).await;
     ana.does(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
     assert_eq!(ana.notes[0]["code"], "gone");
+}
+
+#[tokio::test]
+async fn who_wrote_a_sum_is_told_when_a_sort_comes_that_did_not_know_it() {
+    let stage = stage();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    ana.types("A5", "=SUM(A1:A3)").await;
+    let mut offline = SheetDocument::new(7).unwrap();
+    let rows = Area { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
+    let mut ben = Ws::connect(&stage.address(), "budget").await;
+    for update in offline.arrange_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap().updates {
+        ben.send(&Message::Update(&update).encode()).await;
+    }
+    ana.wait("Ana is told", |ana| !ana.notes.is_empty()).await;
+    assert_eq!((&ana.notes[0]["code"], &ana.notes[0]["words"]), (&json!("torn"), &json!("A5")));
 }
 
 #[tokio::test]

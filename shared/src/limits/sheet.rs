@@ -13,6 +13,9 @@ pub const SHEET_COLS_MAX: usize = 1 << 14;
 /// document.
 pub const SHEET_LINES_AT_ONCE_MAX: usize = 1 << 18;
 
+/// Most cells that a warning about torn ranges names.
+pub const TORN_NAMED_MAX: usize = 3;
+
 /// Most rows, and most columns, that are frozen. More would fill every screen.
 pub const FROZEN_LINES_MAX: usize = 50;
 

@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use shared::document::sheet::changes::REORDERED;
+use shared::document::sheet::changes::{REORDERED, torn};
 use shared::document::sheet::{Area, CellKey, Change, Lines, SheetId};
 
 use super::{Binding, BindingEvent};
@@ -76,6 +76,7 @@ impl Binding {
                 Change::Sheets | Change::Names => sheets = true,
                 Change::Lines(sheet) if *sheet == shown => lines = true,
                 Change::Reordered(_) => (self.report)(BindingEvent::Message(REORDERED.into())),
+                Change::Torn(names) => (self.report)(BindingEvent::Message(torn(names))),
                 Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) if *sheet == shown => {
                     cells.extend(keys)
                 }

@@ -88,3 +88,18 @@ fn cells_are_continued_and_lines_are_moved_and_frozen() {
         assert!(fixture.binding.parts.grid.read(|model| model.cols.size(0)) < 100.0);
     });
 }
+
+#[test]
+fn a_sum_that_a_sort_of_somebody_else_has_torn_is_named() {
+    on_display(|| {
+        let mut fixture = table();
+        fixture.tells();
+        fixture.types("B6", "=SUM(B2:B4)");
+        fixture.ben_does(|document, sheet| document.arrange_rows(sheet, area("A2", "B4").area(), &[2, 3, 1]));
+        fixture.hears();
+        assert_eq!(
+            fixture.told(),
+            ["Somebody sorted or moved lines at the same time. Check the ranges in B6."]
+        );
+    });
+}

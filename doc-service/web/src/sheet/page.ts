@@ -270,6 +270,7 @@ export class SheetPage {
 
   private refused ({ code, words: reason }: Note): void {
     const known = words.grid.refusals as Record<string, string>
+    if (code === 'torn') return this.say(words.grid.torn(reason))
     if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
     this.say(known[code] ?? words.refused(reason))
     // The page has shown the typed text already.

@@ -224,6 +224,7 @@ export const en = {
     } as Record<string, string>,
     decimalHint: 'Write 1.5 for 1,5, and commas between values.',
     lost: 'The connection was lost. Check your last action: perhaps it was not carried out.',
+    torn: (cells: string) => `Somebody sorted or moved lines at the same time. Check the ranges in ${cells}.`,
     /** By the codes of `doc-service/src/sheet/request.rs`. */
     refusals: {
       gone: 'Somebody deleted this cell meanwhile.',

@@ -226,6 +226,7 @@ export const es: Words = {
     },
     decimalHint: 'Escribe 1.5 en vez de 1,5, y comas entre los valores.',
     lost: 'Se ha perdido la conexión. Comprueba tu última acción: quizá no se ha realizado.',
+    torn: (cells: string) => `Alguien ordenó o movió filas o columnas a la vez. Comprueba los rangos de ${cells}.`,
     refusals: {
       gone: 'Alguien ha eliminado esta celda entretanto.',
       no_cell: 'No existe esa celda.',

@@ -7,6 +7,11 @@ use super::workbook::SheetId;
 pub const REORDERED: &str = "Two people sorted or moved the same lines at the same time. \
                              Check that sums still have all their cells.";
 
+/// Returns the words for [`Change::Torn`].
+pub fn torn(names: &str) -> String {
+    format!("Somebody sorted or moved lines at the same time. Check the ranges in {names}.")
+}
+
 /// Words for [`Edit::is_partial`].
 pub const PARTIAL: &str = "Somebody else has worked on this since. That part stays as it is.";
 
@@ -20,6 +25,9 @@ pub enum Change {
     /// Two people gave a new order to the same lines at the same time. The order of one of them remains, and
     /// ranges in formulas may have lost some of these lines.
     Reordered(SheetId),
+    /// Somebody gave a new order to lines without knowing all edits, and ranges have other lines now. The
+    /// text has the first cells and names with such a range: `B9, C9`.
+    Torn(String),
     /// These cells have new content.
     Cells(SheetId, Vec<CellKey>),
     /// These cells have a new style. `None` means any cell of the sheet.

@@ -10,8 +10,9 @@ use super::entry::InputContext;
 use super::genesis::genesis;
 use super::history::{Author, History};
 use super::observed::{self, Others, Sink};
+use super::torn::NewOrder;
 use super::workbook::Workbook;
-use super::{CHOICES, NAMES, NOTES, SHEETS};
+use super::{CHOICES, NAMES, NOTES, SHEETS, read};
 use crate::document::Kind;
 use crate::document::guard::{Applied, Broken, Document};
 use crate::document::undo::Direction;
@@ -28,6 +29,8 @@ pub struct SheetDocument {
     others: Others,
     pub(super) workbook: Workbook,
     touched: Sink,
+    /// A sort or a move of others whose last update is still missing.
+    new_order: Option<NewOrder>,
     pub(super) history: Arc<Mutex<History>>,
 }
 
@@ -57,7 +60,18 @@ impl SheetDocument {
         let roots = [NAMES, NOTES, CHOICES].into_iter().zip(&others);
         let history = History::observe(roots.chain([(SHEETS, &sheets)]));
         let [names, notes, choices] = others.clone();
-        Ok(SheetDocument { document, sheets, names, notes, choices, others, workbook, touched, history })
+        Ok(SheetDocument {
+            document,
+            sheets,
+            names,
+            notes,
+            choices,
+            others,
+            workbook,
+            touched,
+            new_order: None,
+            history,
+        })
     }
 
     /// Returns the underlying document.
@@ -81,13 +95,24 @@ impl SheetDocument {
         if self.document.is_broken() {
             return (Vec::new(), results);
         }
-        let changes = self.follow().unwrap_or_default();
-        for change in &changes {
-            if let Change::Reordered(sheet) = change {
-                self.history.lock().reordered_twice(sheet);
-            }
-        }
+        let placed = std::mem::take(&mut self.touched.lock().placed);
+        NewOrder::record(&mut self.new_order, &self.workbook, placed);
+        let mut changes = self.follow().unwrap_or_default();
+        changes.extend(self.check_new_order());
         (changes, results)
+    }
+
+    /// Returns the warnings about a sort or a move of others, once all of it has arrived.
+    fn check_new_order(&mut self) -> Vec<Change> {
+        let Some(order) = self.new_order.take() else { return Vec::new() };
+        order.repeating(&self.workbook).for_each(|sheet| self.history.lock().reordered_twice(sheet));
+        let is_moving =
+            self.document.read(|txn| order.sheets().any(|id| read::is_moving(txn, &self.sheets, id)));
+        if is_moving == Ok(true) {
+            self.new_order = Some(order);
+            return Vec::new();
+        }
+        order.warnings(&self.workbook)
     }
 
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
@@ -143,9 +168,9 @@ impl SheetDocument {
 
     /// Makes edits that nobody can undo.
     pub(super) fn without_history<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
-        self.history.lock().is_paused = true;
+        let was_paused = std::mem::replace(&mut self.history.lock().is_paused, true);
         let outcome = edit(self);
-        self.history.lock().is_paused = false;
+        self.history.lock().is_paused = was_paused;
         outcome
     }
 

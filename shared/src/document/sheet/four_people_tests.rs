@@ -15,7 +15,7 @@ use super::action::{FontStyle, LineRange};
 use super::rules::{Operand, Rule, Test};
 use super::search::{Query, Replacement};
 use super::style::{Align, Border, BorderLine};
-use super::tests::{area, at, seen};
+use super::tests::{area, at, seen, warnings};
 use super::*;
 use crate::document::formula::stored::{Piece, pieces};
 use crate::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
@@ -474,6 +474,16 @@ proptest! {
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: cases(20, 1_000), ..config(4) })]
+    #[test]
+    fn who_only_watches_gets_no_warning(acts in prop::collection::vec((any::<Index>(), act()), 30)) {
+        let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
+        for (sheet, act) in &acts {
+            if let Ok(edit) = perform(&mut ana, *sheet, act) {
+                assert_eq!(warnings(&edit, &mut ben), [], "{act:?}");
+            }
+        }
+    }
+
     #[test]
     fn one_person_undoes_and_redoes_every_action(acts in prop::collection::vec((any::<Index>(), act()), 30)) {
         let mut document = SheetDocument::new(1).unwrap();

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `name`, `ord` | its name, and a number that orders the sheets |
 //! | `d` | true if the sheet was deleted |
+//! | `moving` | true between the first and the last update of a sort or a move |
 //! | `rows`, `cols` | Y.Array of stable ids, in order |
 //! | `rowp`, `colp` | Y.Map of attributes: `"<id>/d"` deleted, `/h` size in pixels, `/x` hidden |
 //! | `cells` | Y.Map of `"<rowId>:<colId>"` → number, string, boolean or `{f: formula}` |
@@ -42,6 +43,7 @@
 //! - [`genesis`]: the first sheet, with the same bytes for everybody. `growth`: adds implied rows and columns
 //!   to the shared array.
 //! - [`changes`]: changes of a transaction. `read`, `observed`: update the workbook from the merge engine.
+//!   `torn`: finds ranges that a sort of somebody else has torn.
 //! - [`csv`], [`json`]: exported forms. [`plain`]: numbers in them.
 
 pub mod action;
@@ -82,6 +84,7 @@ pub mod selection;
 mod series;
 pub mod style;
 pub(in crate::document) mod table;
+mod torn;
 pub mod workbook;
 
 pub use super::roots::{CHOICES, NAMES, NOTES, SHEETS};
@@ -111,6 +114,7 @@ mod key {
     pub(super) const NAME: &str = "name";
     pub(super) const ORDER: &str = "ord";
     pub(super) const DELETED: &str = "d";
+    pub(super) const MOVING: &str = "moving";
     pub(super) const ROWS: &str = "rows";
     pub(super) const COLS: &str = "cols";
     pub(super) const ROW_ATTRIBUTES: &str = "rowp";

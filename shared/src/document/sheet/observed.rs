@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use yrs::types::{Event, PathSegment};
-use yrs::{DeepObservable, MapRef, Observable, ReadTxn, TransactionMut};
+use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut};
 
 use super::changes::Change;
 use super::lines::Axis;
+use super::torn::Placed;
 use super::workbook::{SheetId, Workbook};
 use super::{chart, choices, key, notes, read, rules};
 
@@ -21,6 +22,7 @@ pub(super) struct Touched {
     notes: bool,
     choices: bool,
     by_sheet: BTreeMap<SheetId, TouchedSheet>,
+    pub(super) placed: Vec<Placed>,
 }
 
 #[derive(Debug, Default)]
@@ -73,21 +75,28 @@ impl Touched {
                     self.by_sheet.entry(id).or_default().whole = true;
                 }
             }
-            [PathSegment::Key(id)] if keys().iter().all(|key| chart::is_key(key)) => {
-                self.by_sheet.entry(id.clone()).or_default().charts = true;
-            }
             [PathSegment::Key(id)] => {
-                self.sheets = true;
-                let known = [key::NAME, key::ORDER, key::DELETED];
-                if keys().iter().any(|key| !known.contains(&&**key)) {
-                    self.by_sheet.entry(id.clone()).or_default().whole = true;
+                for key in keys() {
+                    let sheet = self.by_sheet.entry(id.clone()).or_default();
+                    match &*key {
+                        key::MOVING => {}
+                        key::NAME | key::ORDER | key::DELETED => self.sheets = true,
+                        key if chart::is_key(key) => sheet.charts = true,
+                        _ => (self.sheets, sheet.whole) = (true, true),
+                    }
                 }
             }
             [PathSegment::Key(id), PathSegment::Key(part)] => {
                 let sheet = self.by_sheet.entry(id.clone()).or_default();
                 match &**part {
-                    key::ROWS => sheet.rows = true,
-                    key::COLS => sheet.cols = true,
+                    key::ROWS => {
+                        sheet.rows = true;
+                        self.placed.push((id.clone(), Axis::Row, added(txn, event)));
+                    }
+                    key::COLS => {
+                        sheet.cols = true;
+                        self.placed.push((id.clone(), Axis::Col, added(txn, event)));
+                    }
                     key::ROW_ATTRIBUTES => sheet.row_attributes.extend(keys()),
                     key::COL_ATTRIBUTES => sheet.col_attributes.extend(keys()),
                     key::CELLS => sheet.cells.extend(keys()),
@@ -141,6 +150,18 @@ impl Touched {
     }
 }
 
+/// Returns the ids that were added to a shared array of lines.
+fn added(txn: &TransactionMut<'_>, event: &Event) -> Vec<Arc<str>> {
+    let Event::Array(event) = event else { return Vec::new() };
+    let values = event.delta(txn).iter().flat_map(|change| match change {
+        yrs::types::Change::Added(values) => &values[..],
+        _ => &[],
+    });
+    values
+        .filter_map(|value| if let Out::Any(Any::String(id)) = value { Some(id.clone()) } else { None })
+        .collect()
+}
+
 impl TouchedSheet {
     fn read<T: ReadTxn>(
         self,
@@ -155,11 +176,7 @@ impl TouchedSheet {
         let axes = [(Axis::Row, self.rows, self.row_attributes), (Axis::Col, self.cols, self.col_attributes)];
         for (axis, order, attributes) in axes {
             if order {
-                let had_repeated = sheet.lines(axis).has_repeated();
                 read::read_lines(txn, map, sheet, axis);
-                if !had_repeated && sheet.lines(axis).has_repeated() {
-                    changes.push(Change::Reordered(id.clone()));
-                }
             } else if !attributes.is_empty() {
                 let keys: Vec<Arc<str>> = attributes.into_iter().collect();
                 read::read_attributes(txn, map, sheet, axis, &keys);

@@ -329,6 +329,11 @@ pub(super) fn part_of<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, key: &str)
     part(txn, &part(txn, sheets, id)?, key)
 }
 
+/// Returns true if a sort or a move in the sheet with this id has begun and not ended.
+pub(super) fn is_moving<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str) -> bool {
+    part(txn, sheets, id).is_some_and(|sheet| flag(sheet.get(txn, key::MOVING)))
+}
+
 /// Returns the id of the edit that made a shared type. `None` for a root type.
 pub(super) fn id_of(part: &impl AsRef<Branch>) -> Option<Id> {
     match part.as_ref().id() {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::genesis::FIRST_SHEET;
 use super::*;
+use crate::document::update::{Bounds, Pieces};
 use crate::document::{Applied, formula};
 
 pub(super) fn people(count: u64) -> Vec<SheetDocument> {
@@ -16,6 +17,13 @@ pub(super) fn at(row: usize, col: usize) -> Position {
 
 pub(super) fn area(first_row: usize, first_col: usize, last_row: usize, last_col: usize) -> Area {
     Area { first_row, first_col, last_row, last_col }
+}
+
+/// Passes an edit on in many short pieces, as a long one travels. Returns the warnings that the person gets.
+pub(super) fn warnings(edit: &Edit, to: &mut SheetDocument) -> Vec<Change> {
+    let cut = |update: &Vec<u8>| Pieces::of(update.clone().into(), Bounds::DOCUMENT, 300).unwrap();
+    let changes = edit.updates.iter().flat_map(cut).flat_map(|piece| to.apply(&[&piece]).0);
+    changes.filter(|change| matches!(change, Change::Reordered(_) | Change::Torn(_))).collect()
 }
 
 /// Number of lines whose order is compared. It is greater than the number of lines in the shared array of a

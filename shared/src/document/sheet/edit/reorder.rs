@@ -16,7 +16,8 @@
 //! Everybody is told to check it ([`Change::Reordered`](crate::document::sheet::Change::Reordered)).
 //!
 //! A range of these rows that somebody writes while another person sorts them may lose some too, and so may a
-//! range in which somebody inserts a row beside its last one. Nobody is told about these.
+//! range into which somebody inserts a row. This person is told which cells to check
+//! ([`Change::Torn`](crate::document::sheet::Change::Torn)).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -113,6 +114,7 @@ impl SheetDocument {
         let looks = beside.iter().map(|(at, _, style)| (*at, style.clone())).collect();
         self.put_looks(&mut edit, sheet, looks)?;
         self.put_contents(&mut edit, sheet, beside.into_iter().map(|(at, typed, _)| (at, typed)).collect())?;
+        self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
     }
 
@@ -194,6 +196,7 @@ impl SheetDocument {
         self.put_wanted(&mut edit, wanted)?;
         self.put_attached(&mut edit, sheet, &attached, |area| Some(moving.area(axis, area)))?;
         self.keep_frozen(&mut edit, sheet, axis, frozen)?;
+        self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
     }
 

@@ -31,7 +31,7 @@ impl SheetDocument {
     }
 
     /// Changes the order in the shared array of lines, so that it can be undone. `sorted` has the ids of the
-    /// first and last column, if rows are sorted.
+    /// first and last column, if rows are sorted. The caller ends the edit with [`Self::mark_moving`].
     pub(super) fn reorder(
         &mut self,
         edit: &mut Edit,
@@ -43,12 +43,30 @@ impl SheetDocument {
         let Some(array) = self.document.read(|txn| order(txn, &self.sheets, sheet, axis))? else {
             return Ok(());
         };
+        self.mark_moving(edit, sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, None);
         self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
         if let Some(step) = undo.next(Direction::Undo) {
             self.history.lock().reordered(Reordering { sheet: sheet.into(), axis, sorted, step });
         }
         Ok(())
+    }
+
+    /// Marks the beginning or the end of a new order. Between them, ranges have wrong ends and lines may have
+    /// two entries. Others must not take that for a conflict.
+    pub(super) fn mark_moving(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        is_moving: bool,
+    ) -> Result<(), Broken> {
+        self.without_history(|document| {
+            document.change(edit, |txn, sheets| {
+                if let Some(sheet) = read::part(txn, sheets, sheet) {
+                    sheet.insert(txn, key::MOVING, is_moving);
+                }
+            })
+        })
     }
 
     fn go(&mut self, direction: Direction) -> Result<Edit, Broken> {
@@ -98,6 +116,7 @@ impl SheetDocument {
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
         let (Some(array), Some(here)) = (array, self.workbook.sheet(&sheet)) else { return Ok(()) };
         let (before, attached) = (here.lines(axis).order().clone(), self.attached(here));
+        self.mark_moving(edit, &sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, Some(back));
         let update = undo.go(Direction::Undo, &mut self.document)?;
         let back = undo.next(Direction::Redo);
@@ -110,6 +129,7 @@ impl SheetDocument {
         {
             return Err(broken);
         }
+        self.mark_moving(edit, &sheet, false)?;
         step.reordering = back.map(|step| Reordering { sheet, axis, sorted, step });
         Ok(())
     }
