@@ -80,6 +80,8 @@ const requests = {
     await ana.keyboard.press('Control+v')
     await bothShow('D1', '1,234.50')
     await bothShow('E1', 'paint')
+    // All pages have one clipboard, and it has this text already.
+    await ben.evaluate(() => navigator.clipboard.writeText('nothing copied'))
     await goTo(ben, 'D1')
     await ben.keyboard.press('Shift+ArrowRight')
     await ben.keyboard.press('Control+c')
@@ -159,6 +161,8 @@ const requests = {
     await ana.keyboard.press('Shift+ArrowDown')
     await ana.keyboard.press('Control+g')
     await ana.keyboard.type('Parts\n')
+    // The page offers a name only when the service has told of it.
+    await saved(ana)
     await goTo(ana, 'H1')
     await ana.keyboard.type('=SUM(par')
     await ana.keyboard.press('Tab')
@@ -183,6 +187,8 @@ const requests = {
     await ana.getByRole('menuitem', { name: 'Drop-down list' }).click()
     await ana.keyboard.type('oak, beech\n')
     await ana.getByRole('button', { name: 'Choose' }).waitFor()
+    // The grid gets the focus back a moment after the dialog has closed.
+    await cell(ana, 'H2').and(ana.locator(':focus')).waitFor()
     await ana.keyboard.type('pine\n')
     await ana.getByText('only what is in its list').waitFor()
     await ana.keyboard.press('Escape')
@@ -265,6 +271,8 @@ const requests = {
       await ana.keyboard.press('Tab')
       await ana.keyboard.type(`${age}\n`)
     }
+    // The service refuses to sort while it still computes what was typed.
+    await saved(ana)
     await goTo(ana, 'E12')
     await ana.keyboard.press('Shift+F10')
     await ana.getByRole('menuitem', { name: 'Sort and filter' }).click()
@@ -281,6 +289,8 @@ const requests = {
     await ana.getByText('2 of 3 rows').waitFor()
     await cell(ana, 'E12').waitFor({ state: 'detached' })
     await shows(ben, 'E12', 'Ben')
+    // The service is killed next, and a sort is not sent again.
+    await saved(ana)
   },
 
   /** The service is away. Typed values wait in the page. Cells cannot be cleared, as others may write there. */
@@ -315,14 +325,35 @@ const requests = {
     await shows(ana, 'A3', '42')
   },
 
+  /** A sheet that is not there yet does not look like an empty one. */
+  async openSlowly () {
+    const late = await person('Dora')
+    let answer
+    const allowed = new Promise(resolve => { answer = resolve })
+    await late.routeWebSocket(/\/sheets\//, async socket => { await allowed; socket.connectToServer() })
+    await late.goto(ADDRESS)
+    await late.getByRole('grid').waitFor()
+    await late.getByText('Opening…').waitFor()
+    answer()
+    await shows(late, 'A3', '42')
+    assert.equal(await late.getByText('Opening…').count(), 0)
+    await late.context().close()
+  },
+
   /** On a phone, a finger selects and edits. */
   async phone () {
     const phone = await person('Cleo', { viewport: { width: 390, height: 780 }, hasTouch: true, isMobile: true })
     await phone.goto(ADDRESS)
     await shows(phone, 'A3', '42')
     const { x, y } = await cell(phone, 'A5').boundingBox()
-    await phone.touchscreen.tap(x + 20, y + 10)
-    await phone.touchscreen.tap(x + 20, y + 10)
+    // The taps have their own times. On a busy machine they would be too far apart for a double tap.
+    const screen = await phone.context().newCDPSession(phone)
+    const now = Date.now() / 1000
+    for (const timestamp of [now - 0.1, now]) {
+      const touch = (type, touchPoints) =>
+        screen.send('Input.dispatchTouchEvent', { type, touchPoints, timestamp })
+      await Promise.all([touch('touchStart', [{ x: x + 20, y: y + 10 }]), touch('touchEnd', [])])
+    }
     await phone.getByRole('textbox', { name: 'Cell', exact: true }).waitFor()
     await phone.keyboard.type('by finger\n')
     await shows(phone, 'A5', 'by finger')

@@ -54,7 +54,7 @@ fn people_fill_one_sheet_together_in_the_browser() {
     stage.service.kill();
     does("typeOffline");
     stage.service.start();
-    ["merged", "phone"].into_iter().for_each(&mut does);
+    ["merged", "openSlowly", "phone"].into_iter().for_each(&mut does);
     let csv = request(&stage.service, "GET", "/documents/budget?format=csv", None).body;
     assert!(csv.contains("40,Ben again!"), "{csv}");
     assert_eq!(people.ask("faults", json!({})), json!([]));

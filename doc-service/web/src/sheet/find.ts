@@ -29,6 +29,8 @@ export class FindBar {
   }
 
   private readonly writing: HTMLElement
+  /** True if "Replace all" came last. The late answer to a search must not hide its result. */
+  private replacedAll = false
 
   constructor (private readonly on: Handlers) {
     const button = (label: string, name: 'up' | 'down' | 'close', run: () => void): HTMLElement =>
@@ -57,13 +59,14 @@ export class FindBar {
 
   /** Shows which match is selected, from 1, and how many there are. */
   show ([number, count, hidden]: [number, number, number]): void {
+    if (this.replacedAll) return
     const found = count === 0 ? words.grid.notFound : words.grid.found(number, count)
     say(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
   }
 
   /** Shows how many cells have changed. */
   showReplaced ([cells, hidden]: [number, number]): void {
-    say(this.result, withHidden(words.grid.replaced(cells), hidden))
+    if (this.replacedAll) say(this.result, withHidden(words.grid.replaced(cells), hidden))
   }
 
   private field (label: string, typed: () => void, entered: (event: KeyboardEvent) => void): HTMLInputElement {
@@ -88,11 +91,14 @@ export class FindBar {
   }
 
   private find (back: boolean, isNew: boolean): void {
+    this.replacedAll = false
     this.on.find(this.query, back, isNew)
   }
 
   private replace (isAll: boolean): void {
-    if (this.input.value !== '') this.on.replace(this.query, this.with.value, isAll)
+    if (this.input.value === '') return
+    this.replacedAll = isAll
+    this.on.replace(this.query, this.with.value, isAll)
   }
 
   private close (): void {

@@ -52,6 +52,8 @@ export class Grid {
   private readonly head: HTMLElement
   private readonly corner: HTMLElement
   private readonly marks: Marks
+  /** Without it, a sheet that is not there yet would look like an empty one. */
+  private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, words.opening)
   private rows = new Map<number, Row>()
   private drawn: Rectangle = { top: 0, bottom: -1, left: 0, right: -1 }
   /** Rows and columns to which the page scrolls. */
@@ -70,7 +72,7 @@ export class Grid {
       'aria-description': words.grid.leaveHint
     }, this.head)
     this.sheet = h('div', { class: 'grid-sheet' }, this.table, ...this.marks.elements)
-    this.element = h('div', { class: 'grid', tabindex: -1, onscroll: () => this.draw() }, this.sheet)
+    this.element = h('div', { class: 'grid', tabindex: -1, onscroll: () => this.draw() }, this.sheet, this.opening)
     new ResizeObserver(() => this.draw(true)).observe(this.element)
   }
 
@@ -238,6 +240,7 @@ export class Grid {
   }
 
   private drawNow (): void {
+    if (this.model.view.sheet !== '') this.opening.remove()
     const hadFocus = this.hasFocus
     const seen = this.visible()
     this.spanTo([seen.bottom, seen.right])

@@ -199,7 +199,7 @@ export class SheetPage {
     if (frame.summary ?? frame.view ?? frame.cells) this.summarize(frame.summary)
     if (frame.charts !== undefined) this.charts.take(frame.charts)
     if (frame.found !== undefined) this.find.show(frame.found)
-    if (frame.replaced !== undefined && frame.found === undefined) this.find.showReplaced(frame.replaced)
+    if (frame.replaced !== undefined) this.find.showReplaced(frame.replaced)
     if (frame.people !== undefined) this.showPeople()
     if (frame.copied !== undefined) this.copying?.(frame.copied)
     this.tables.take(frame)
