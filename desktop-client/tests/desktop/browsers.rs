@@ -24,7 +24,9 @@ fn two_people_in_chromium_and_one_at_a_window_write_one_text_and_fill_one_sheet(
     let expected = |text: &str| {
         let mut words: Vec<&str> = text.split_whitespace().collect();
         words.sort_unstable();
-        words.len() == 15
+        // The last space must be there too, because the pages are compared with this text.
+        text.len() == 15 * 3
+            && words.len() == 15
             && words.iter().zip("aaaaabbbbbccccc".chars()).all(|(word, by)| word.starts_with(by))
     };
     let seen = ana.wait_for("all words", |sight| sight.text().is_some_and(|text| expected(&text)));

@@ -40,7 +40,8 @@ fn both_type_at_once_and_no_letter_is_lost() {
     let expected = |text: &str| {
         let mut words: Vec<&str> = text.split_whitespace().collect();
         words.sort_unstable();
-        words == ["a0", "a1", "a2", "a3", "a4", "b0", "b1", "b2", "b3", "b4"]
+        // The last space must be there too, because Ben's text is compared with this one.
+        text.len() == 10 * 3 && words == ["a0", "a1", "a2", "a3", "a4", "b0", "b1", "b2", "b3", "b4"]
     };
     let seen = ana.wait_for("all ten words", |sight| sight.text().is_some_and(|text| expected(&text)));
     ben.wait_text(&seen.text().unwrap_or_default());

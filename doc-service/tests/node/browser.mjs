@@ -44,6 +44,8 @@ const requests = {
     const title = ana.getByRole('textbox', { name: 'Title', exact: true })
     await until('the title is selected', () => title.evaluate(field => document.activeElement === field))
     await ana.keyboard.type('Plan')
+    // Enter goes to the text, which is there only when the service has sent it.
+    await editor(ana).waitFor()
     await ana.keyboard.press('Enter')
     await ana.keyboard.type('# Plan\nBuy *paint*')
     assert.equal(await text(ana), '# Plan\nBuy *paint*')
@@ -96,12 +98,12 @@ const requests = {
     await ben.keyboard.press('Control+Home')
     await ben.keyboard.type('[Ben offline] ')
     await until('nothing is called saved', async () => /not saved/.test(await status(ana).textContent()))
-    await ben.waitForFunction(async () => {
+    await until('the browser keeps the edits', () => ben.evaluate(async () => {
       const open = indexedDB.open('rustidocs')
       const database = await new Promise(resolve => { open.onsuccess = () => resolve(open.result) })
       const all = database.transaction('edits').objectStore('edits').count()
       return await new Promise(resolve => { all.onsuccess = () => resolve(all.result > 0) })
-    })
+    }))
     await ben.goto('about:blank')
   },
 

@@ -37,6 +37,8 @@ const requests = {
     await each(async page => {
       await page.goto(`/d/${document}`)
       await page.getByRole('grid').waitFor()
+      // The grid is drawn before the service has answered, and takes no letters until then.
+      await saved(page)
       await cell(page, 'A1').click()
     })
   },

@@ -114,7 +114,9 @@ struct Typist {
 
 impl Typist {
     fn new(server: &str, name: String, seed: u64) -> Typist {
-        let socket = Socket::open(server, DOCUMENT, BETWEEN_WORDS).ok().expect("the service listens");
+        // On a busy machine a handshake may take longer than the socket waits.
+        let socket =
+            wait::until_some("the service listens", || Socket::open(server, DOCUMENT, BETWEEN_WORDS).ok());
         let mut rng = Rng::from_seed(seed);
         let client = rng.next_u64() >> 32;
         let document = TextDocument::new(client).expect("a document");

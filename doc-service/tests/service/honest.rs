@@ -164,13 +164,15 @@ fn a_name_that_is_none_ends_in_words_and_not_in_a_loop() {
 #[test]
 fn a_program_that_comes_back_after_every_close_does_so_every_two_seconds() {
     let stage = Stage::ours();
-    let mut ana = Yjs::join(&stage.address(), "notes");
+    let mut ana = Yjs::start(&stage.address(), "notes");
     ana.ask("returnAlways", json!({}));
-    ana.ask("deep", json!({ "levels": UPDATE_NESTING_MAX + 1 }));
-    wait::until("Ana's program is closed", || ana.ask("closings", json!({})) == 1);
+    // The time counts from before the first connection, because the test may see a close late.
     let began_at = Instant::now();
-    wait::until("it came back twice", || ana.ask("closings", json!({})) == 3);
-    assert!(began_at.elapsed() >= Duration::from_secs(4));
+    ana.ask("connect", json!({}));
+    ana.synced();
+    ana.ask("deep", json!({ "levels": UPDATE_NESTING_MAX + 1 }));
+    wait::until("it came back twice", || ana.ask("closings", json!({})).as_u64().unwrap() >= 3);
+    assert!(began_at.elapsed() >= Duration::from_secs(6));
     assert_eq!(ana.ask("closed", json!({}))["reason"], "message refused: values are nested too deep");
 }
 

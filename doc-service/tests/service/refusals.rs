@@ -7,6 +7,7 @@ use shared::protocol::Message;
 use shared::testing::{Cluster, wait};
 
 use crate::support::http::{Answer, send};
+use crate::support::resp::wait_snapshot;
 use crate::support::stage::Stage;
 use crate::support::tokens::{SECRET, after_s, by_key, by_secret, forged, keys, pem, token};
 use crate::support::ws::{Ws, new_doc, typed};
@@ -285,6 +286,8 @@ async fn stage() -> (Stage, String) {
         let mut ana = Ws::join(&address, &format!("{id}?token={}", admin())).await;
         ana.type_in("ours").await;
         ana.seen().await;
+        // A late save would look like a change by a refused request.
+        wait_snapshot(&stage.cluster, id, "ours");
     }
     let link = ask("POST", "/links/notes", json!({ "role": "admin" })).json();
     let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());

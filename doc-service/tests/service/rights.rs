@@ -83,7 +83,7 @@ async fn a_link_gives_its_role_on_every_service_until_it_is_revoked() {
     let (writes, reads) = (make("write"), make("read"));
     assert_eq!(ask("GET", "/links/notes", None).json()["links"].as_array().unwrap().len(), 2);
 
-    let mut ben = Ws::join(&second.address(), &by_link(&writes)).await;
+    let mut ben = Ws::join(&second.address(), &format!("{}&access=1", by_link(&writes))).await;
     let mut cleo = Ws::join(&second.address(), &by_link(&reads)).await;
     ben.type_in("hello ").await;
     ben.seen().await;
@@ -96,6 +96,8 @@ async fn a_link_gives_its_role_on_every_service_until_it_is_revoked() {
     // The writer becomes a reader, and goes on reading.
     let change = |link: &Value| format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &change(&writes), Some(json!({ "role": "read" }))).json()["role"], "read");
+    // The other service hears of it a moment later.
+    while !matches!(Message::decode(&ben.hear().await.unwrap()), Ok(Message::Access(_))) {}
     let mut ana = Ws::join(&stage.address(), &format!("notes?token={admin}")).await;
     ana.type_in("there").await;
     ben.wait_text("ello there").await;

@@ -25,7 +25,8 @@ async fn two_services_hold_one_document_and_one_of_them_saves() {
     ana.type_in("!").await;
     ana.seen().await;
     wait_snapshot(&stage.cluster, "notes", "ana ben more!");
-    assert_eq!(log_length(&stage.cluster, "notes"), 0);
+    // An edit that comes during a save is in the snapshot, and stays in the log until the next save.
+    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
 }
 
 #[tokio::test]
