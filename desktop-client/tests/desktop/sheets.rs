@@ -1,5 +1,12 @@
 //! People who fill one sheet.
 
+use shared::document::SheetDocument;
+use shared::document::sheet::genesis::FIRST_SHEET;
+use shared::document::sheet::{Area, Position};
+use shared::protocol::Message;
+use shared::testing::wait;
+use tokio_tungstenite::tungstenite;
+
 use crate::desktop::{Desktop, Window};
 
 /// Goes to a cell by its name, and types into it.
@@ -53,11 +60,45 @@ fn two_people_see_each_others_values_formulas_and_selected_cells() {
     ana.wait_for("Ben's is not", |sight| sight.sheet().is_some_and(|words| words.starts_with("B1: 144;")));
 
     // The service also has a readable copy for everybody.
-    let snapshot = shared::testing::wait::until_some("the snapshot", || {
+    let snapshot = wait::until_some("the snapshot", || {
         let answer = desktop.service.get("/documents/budget?format=csv")?;
         answer.contains("12,144").then_some(answer)
     });
     assert!(snapshot.starts_with("HTTP/1.1 200"), "{snapshot}");
+}
+
+#[test]
+fn who_wrote_a_sum_offline_is_told_of_a_sort_when_they_open_the_sheet_again() {
+    let mut desktop = Desktop::new("sorted-meanwhile");
+    let ana = desktop.sheet("Ana", "budget");
+    ana.wait_says("All changes saved");
+    desktop.service.kill();
+    ana.wait_says("You are offline. Your edits are kept and will merge when the connection is back.");
+    fills(&ana, "A5", "=SUM(A1:A3)");
+    ana.wait_says("1 change not saved");
+    ana.close();
+    desktop.service.start();
+    let has = |text: &str| {
+        desktop.service.get("/documents/budget?format=csv").is_some_and(|answer| answer.contains(text))
+    };
+
+    let mut ben = SheetDocument::new(7).unwrap();
+    let typed = ben.type_into(FIRST_SHEET, Position::default(), "sorted").unwrap();
+    let rows = Area { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
+    let sorted = ben.arrange_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap();
+    let (mut socket, _) =
+        tungstenite::connect(format!("ws://{}/ws/budget", desktop.service.address())).unwrap();
+    for update in typed.updates.iter().chain(&sorted.updates) {
+        socket.send(tungstenite::Message::binary(Message::Update(update).encode())).unwrap();
+    }
+    wait::until("the rows are sorted", || has("\n\nsorted"));
+
+    // Her sum is delivered while she works on something else.
+    let ana = desktop.window("Ana", "other");
+    wait::until("the sum is there", || has("sorted\n\n0"));
+    ana.close();
+    let ana = desktop.sheet("Ana", "budget");
+    ana.wait_says("Somebody sorted or moved lines at the same time. Check the ranges in A5.");
 }
 
 #[test]
@@ -168,7 +209,7 @@ fn a_cell_that_is_being_typed_is_kept_when_the_page_or_the_window_goes() {
         window.wait_for(typed, |sight| sight.entry("Cell content").as_deref() == Some(typed));
     };
     let has = |typed: &str| {
-        shared::testing::wait::until(typed, || {
+        wait::until(typed, || {
             desktop.service.get("/documents/plan?format=csv").is_some_and(|answer| answer.contains(typed))
         });
     };

@@ -16,6 +16,9 @@ pub const SHEET_LINES_AT_ONCE_MAX: usize = 1 << 18;
 /// Most cells that a warning about torn ranges names.
 pub const TORN_NAMED_MAX: usize = 3;
 
+/// Most transactions of others for which the end of a sort is awaited. The longest one has about 500 pieces.
+pub const NEW_ORDER_TRANSACTIONS_MAX: usize = 1_000;
+
 /// Most rows, and most columns, that are frozen. More would fill every screen.
 pub const FROZEN_LINES_MAX: usize = 50;
 

@@ -97,6 +97,8 @@ pub struct Driver {
     backoff: Backoff,
     sync_at: Option<Instant>,
     copy_at: Option<Instant>,
+    /// True if edits of others no longer go into the copy.
+    is_copy_final: bool,
     draining: bool,
     gone: bool,
     refused: Option<String>,
@@ -134,7 +136,7 @@ impl Driver {
         room.set_kept(journal.is_some());
         let now = Instant::now();
         Driver {
-            draining: opening.id == 0,
+            draining: false,
             opening,
             context,
             room,
@@ -147,7 +149,9 @@ impl Driver {
             attempt_at: now,
             backoff: Backoff::new(Rng::from_system()),
             sync_at: None,
-            copy_at: None,
+            // The copy may lack the edits of the journal.
+            copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
+            is_copy_final: false,
             gone: false,
             refused: None,
         }
@@ -156,6 +160,9 @@ impl Driver {
     /// Runs until the page is closed and everything is saved. Also ends after a command to stop, or a
     /// deletion.
     pub async fn run(mut self) {
+        if self.opening.id == 0 {
+            self.drain();
+        }
         self.tell_window();
         while let ControlFlow::Continue(()) = self.step().await {
             self.tell_window();
@@ -212,11 +219,21 @@ impl Driver {
         match command {
             RoomCommand::Edit(update) => self.edit(update),
             RoomCommand::Presence(field, value) => self.room.presence_set(field, value),
-            RoomCommand::Drain => self.draining = true,
+            RoomCommand::Drain => self.drain(),
             RoomCommand::Deleted => self.deleted(),
             RoomCommand::Stop => return ControlFlow::Break(()),
         }
         ControlFlow::Continue(())
+    }
+
+    /// Goes on without a page. The copy stays as the person left it. So the next page gets what others did
+    /// meanwhile as news, and can tell if a sort has torn a range that was written offline.
+    fn drain(&mut self) {
+        self.draining = true;
+        self.is_copy_final = self.room.is_ready();
+        if self.is_copy_final && self.copy_at.take().is_some() {
+            self.write_copy();
+        }
     }
 
     fn edit(&mut self, update: Bytes) {
@@ -252,7 +269,7 @@ impl Driver {
             match message {
                 FromServer::Deleted => self.deleted(),
                 FromServer::Refused(ref why) => self.change_refused(why),
-                FromServer::Update(_) => {
+                FromServer::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
                 }
                 _ => {}

@@ -1,18 +1,19 @@
 //! Array formulas of files. A file has the values of all cells that such a formula fills. Here these cells
 //! are empty, and the formula spills into them.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::FileError;
+use super::losses::{Losses, Lost};
 use crate::document::sheet::book::BookCell;
 use crate::document::sheet::{Area, Position, Typed};
-use crate::limits::SHEET_CELLS_MAX;
+use crate::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
 /// The array formulas of one sheet.
 #[derive(Default)]
 pub(super) struct Arrays {
-    /// Their areas, and true for those of a fixed size (Ctrl+Shift+Enter).
-    areas: Vec<(Area, bool)>,
+    /// Their areas by their cells, and true for those of a fixed size (Ctrl+Shift+Enter).
+    areas: BTreeMap<Position, (Area, bool)>,
     /// Number of cells in all areas.
     cells: usize,
 }
@@ -22,7 +23,7 @@ impl Arrays {
     pub(super) fn add(&mut self, area: Area, is_fixed: bool) -> Result<(), FileError> {
         if area.cells() > 1 {
             self.cells = self.cells.saturating_add(area.cells());
-            self.areas.push((area, is_fixed));
+            self.areas.insert(Position { row: area.first_row, col: area.first_col }, (area, is_fixed));
         }
         if self.cells > SHEET_CELLS_MAX {
             return Err(FileError::TooLarge("it has too many cells of array formulas".to_owned()));
@@ -31,17 +32,20 @@ impl Arrays {
     }
 
     /// Makes room for the formulas. The values of one that could not be kept stay.
-    pub(super) fn spill(&self, cells: &mut Vec<BookCell>) {
+    pub(super) fn spill(&self, cells: &mut Vec<BookCell>, losses: &mut Losses) {
         if self.areas.is_empty() {
             return;
         }
         let places: HashMap<Position, usize> = cells.iter().map(|cell| cell.at).zip(0..).collect();
         let mut covered = HashSet::new();
-        for (area, is_fixed) in &self.areas {
+        for (first, (area, is_fixed)) in &self.areas {
             let value = |at: Position| places.get(&at).map(|place| &cells[*place].value);
             let is_repeated = *is_fixed && may_be_repeated(*area, value);
-            let first = places.get(&Position { row: area.first_row, col: area.first_col });
-            let Some(formula) = first.and_then(|place| cells[*place].formula.as_mut()) else { continue };
+            let Some(cell) = places.get(first).map(|place| &mut cells[*place]) else { continue };
+            if area.cells() > SPILL_CELLS_MAX {
+                losses.add(Lost::Formulas, usize::from(cell.formula.take().is_some()));
+            }
+            let Some(formula) = &mut cell.formula else { continue };
             if is_repeated {
                 let (rows, cols) = (area.rows(), area.cols());
                 *formula = format!("=IF(SEQUENCE({rows},{cols}),{})", formula.trim_start_matches('='));
@@ -59,4 +63,21 @@ fn may_be_repeated<'v>(area: Area, value: impl Fn(Position) -> Option<&'v Typed>
     let same = |one, other| known(one).zip(known(other)).is_none_or(|(one, other)| one == other);
     area.rows() > 1 && area.positions().all(|at| same(at, Position { row: area.first_row, ..at }))
         || area.cols() > 1 && area.positions().all(|at| same(at, Position { col: area.first_col, ..at }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_formula_that_fills_too_many_cells_leaves_its_values_and_is_told_as_lost() {
+        let cell =
+            |row, formula| BookCell { at: Position { row, col: 0 }, value: Typed::Bool(true), formula };
+        let mut cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(SPILL_CELLS_MAX, None)];
+        let (mut arrays, mut losses) = (Arrays::default(), Losses::default());
+        arrays.add(Area::between(cells[0].at, cells[1].at), false).unwrap();
+        arrays.spill(&mut cells, &mut losses);
+        assert_eq!(cells, [cell(0, None), cell(SPILL_CELLS_MAX, None)]);
+        assert_eq!(losses.count(Lost::Formulas), 1);
+    }
 }

@@ -63,7 +63,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
         }
         let mut cells = cells.into_values().collect();
         if let Some(arrays) = arrays.get(&sheet.name) {
-            arrays.spill(&mut cells);
+            arrays.spill(&mut cells, &mut losses);
         }
         book.sheets.push(BookSheet { name: sheet.name, cells, styles, ..BookSheet::default() });
     }

@@ -96,23 +96,21 @@ impl SheetDocument {
             return (Vec::new(), results);
         }
         let placed = std::mem::take(&mut self.touched.lock().placed);
+        let has_placed = !placed.is_empty();
         NewOrder::record(&mut self.new_order, &self.workbook, placed);
         let mut changes = self.follow().unwrap_or_default();
-        changes.extend(self.check_new_order());
-        (changes, results)
-    }
-
-    /// Returns the warnings about a sort or a move of others, once all of it has arrived.
-    fn check_new_order(&mut self) -> Vec<Change> {
-        let Some(order) = self.new_order.take() else { return Vec::new() };
-        order.repeating(&self.workbook).for_each(|sheet| self.history.lock().reordered_twice(sheet));
-        let is_moving =
-            self.document.read(|txn| order.sheets().any(|id| read::is_moving(txn, &self.sheets, id)));
-        if is_moving == Ok(true) {
-            self.new_order = Some(order);
-            return Vec::new();
+        if let Some(mut order) = self.new_order.take() {
+            for sheet in order.repeating(&self.workbook).filter(|_| has_placed) {
+                self.history.lock().reordered_twice(sheet);
+            }
+            if self.document.read(|txn| order.waits(|id| read::is_moving(txn, &self.sheets, id))) == Ok(true)
+            {
+                self.new_order = Some(order);
+            } else {
+                changes.extend(order.warnings(&self.workbook));
+            }
         }
-        order.warnings(&self.workbook)
+        (changes, results)
     }
 
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A

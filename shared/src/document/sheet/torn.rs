@@ -10,11 +10,12 @@
 //! the edit was made.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::{Axis, Cell, Change, Line, Lines, Position, SheetId, Workbook};
 use crate::document::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
-use crate::limits::TORN_NAMED_MAX;
+use crate::limits::{NEW_ORDER_TRANSACTIONS_MAX, TORN_NAMED_MAX};
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
@@ -25,32 +26,36 @@ pub(super) type Placed = (SheetId, Axis, Vec<Arc<str>>);
 pub(super) struct NewOrder {
     /// The workbook before the first update.
     before: Workbook,
-    /// The rows and the columns of each sheet that got a new entry in the shared array.
-    placed: BTreeMap<SheetId, [BTreeSet<Line>; 2]>,
+    /// The ids of the rows and of the columns that got a new entry in the shared array, for each sheet.
+    placed: BTreeMap<SheetId, [Vec<Arc<str>>; 2]>,
+    /// Number of transactions for which its end was awaited.
+    waited: usize,
 }
 
 impl NewOrder {
-    /// Records new entries, before the workbook follows them. New lines are left out.
+    /// Records new entries, before the workbook follows them. New lines alone begin no new order.
     pub(super) fn record(known: &mut Option<NewOrder>, workbook: &Workbook, placed: Vec<Placed>) {
+        let has_old_lines = |(sheet, axis, ids): &Placed| {
+            workbook.sheet(sheet).is_some_and(|it| ids.iter().any(|id| it.lines(*axis).line(id).is_some()))
+        };
+        if known.is_none() && placed.iter().any(has_old_lines) {
+            *known = Some(NewOrder { before: workbook.clone(), placed: BTreeMap::new(), waited: 0 });
+        }
+        let Some(order) = known else { return };
         for (sheet, axis, ids) in placed {
-            let Some(lines) = workbook.sheet(&sheet).map(|sheet| sheet.lines(axis)) else { continue };
-            let moved: Vec<Line> = ids.iter().filter_map(|id| lines.line(id)).collect();
-            if !moved.is_empty() {
-                let new = || NewOrder { before: workbook.clone(), placed: BTreeMap::new() };
-                let of_sheet = known.get_or_insert_with(new).placed.entry(sheet).or_default();
-                of_sheet[usize::from(axis == Axis::Col)].extend(moved);
-            }
+            order.placed.entry(sheet).or_default()[usize::from(axis == Axis::Col)].extend(ids);
         }
     }
 
-    /// Returns the sheets whose lines get a new order.
-    pub(super) fn sheets(&self) -> impl Iterator<Item = &SheetId> {
-        self.placed.keys()
+    /// Returns true if more updates are to come. The end may never come, so the wait has a bound.
+    pub(super) fn waits(&mut self, is_moving: impl Fn(&str) -> bool) -> bool {
+        self.waited += 1;
+        self.waited <= NEW_ORDER_TRANSACTIONS_MAX && self.placed.keys().all(|sheet| is_moving(sheet))
     }
 
     /// Returns the sheets in which some lines have two entries now.
     pub(super) fn repeating<'a>(&'a self, now: &'a Workbook) -> impl Iterator<Item = &'a SheetId> {
-        self.sheets().filter(move |id| {
+        self.placed.keys().filter(move |id| {
             let has = |of: &Workbook, axis| of.sheet(id).is_some_and(|it| it.lines(axis).has_repeated());
             AXES.into_iter().any(|axis| has(now, axis) && !has(&self.before, axis))
         })
@@ -128,17 +133,56 @@ struct Home<'a> {
     lines: [Line; 2],
 }
 
+/// Positions among the lines that are shown both before and after a new order. Lines that were inserted or
+/// deleted together with it do not change them.
+struct Ranks<'a> {
+    lines: &'a Lines,
+    /// The lines that do not count, in order: their positions, and the ranks of the lines that follow.
+    skipped: Vec<(usize, usize)>,
+}
+
+impl<'a> Ranks<'a> {
+    fn new(lines: &'a Lines, other: &Lines, placed: &BTreeSet<Line>) -> Ranks<'a> {
+        let missing = placed.iter().copied().filter(|line| other.position(*line).is_none());
+        let skipped: BTreeSet<usize> =
+            missing.chain(other.deleted()).filter_map(|line| lines.position(line)).collect();
+        Ranks { lines, skipped: skipped.into_iter().enumerate().map(|(n, at)| (at, at - n)).collect() }
+    }
+
+    /// Returns the number of lines that count before a position.
+    fn before(&self, position: usize) -> usize {
+        position - self.skipped.partition_point(|(at, _)| *at < position)
+    }
+
+    fn of(&self, line: Line) -> Option<usize> {
+        let position = self.lines.position(line)?;
+        Some(self.before(position)).filter(|rank| *rank < self.before(position + 1))
+    }
+
+    fn at(&self, rank: usize) -> Option<Line> {
+        self.lines.at(rank + self.skipped.partition_point(|(_, next)| *next <= rank))
+    }
+
+    /// Returns the ranks of the lines in a range.
+    fn between(&self, [one, other]: [StoredPart<'_>; 2]) -> Option<Range<usize>> {
+        let (first, last) = self.lines.span(self.lines.line(one.id)?, self.lines.line(other.id)?)?;
+        Some(self.before(first)..self.before(last + 1))
+    }
+}
+
 /// The lines of one axis, before and after a new order.
 struct Move<'a> {
     sheet: &'a str,
     axis: Axis,
-    before: &'a Lines,
-    now: &'a Lines,
-    placed: &'a BTreeSet<Line>,
-    /// Old positions of the lines that another line follows now, in order.
-    gaps: Vec<usize>,
-    /// Old and new positions of the lines that were left behind between moved ones, in order.
-    left: Vec<(usize, usize)>,
+    before: Ranks<'a>,
+    now: Ranks<'a>,
+    /// The lines with new entries.
+    placed: BTreeSet<Line>,
+    /// Old ranks of the lines that another line follows now.
+    gaps: BTreeSet<usize>,
+    /// Lines that were left behind between moved ones: the first and last of each run. The keys are their old
+    /// ranks, and the values their new ones.
+    left: BTreeMap<usize, usize>,
 }
 
 impl<'a> Move<'a> {
@@ -148,15 +192,20 @@ impl<'a> Move<'a> {
         axis: Axis,
         before: &'a Lines,
         now: &'a Lines,
-        placed: &'a BTreeSet<Line>,
+        ids: &[Arc<str>],
     ) -> Option<Move<'a>> {
-        let positions = || placed.iter().filter_map(|line| before.position(*line));
-        let (first, last) = (positions().min()?, positions().max()?);
-        let place = |at: usize| now.position(before.at(at)?);
-        let is_gap = |at: &usize| place(*at).map(|to| to + 1) != place(at + 1);
-        let gaps: Vec<usize> = (first.saturating_sub(1)..=last).filter(is_gap).collect();
-        let left = (first..last).filter(|at| before.at(*at).is_some_and(|line| !placed.contains(&line)));
-        let left = left.filter_map(|at| Some((at, place(at)?))).collect();
+        let placed: BTreeSet<Line> = ids.iter().filter_map(|id| now.line(id)).collect();
+        let (before, now) = (Ranks::new(before, now, &placed), Ranks::new(now, before, &placed));
+        // Only these and their neighbours are looked at. A million lines may lie between two of them.
+        let mut ranks: Vec<usize> = placed.iter().filter_map(|line| before.of(*line)).collect();
+        ranks.sort_unstable();
+        let place = |rank: usize| now.of(before.at(rank)?);
+        let is_gap = |rank: &usize| place(*rank).map(|to| to + 1) != place(rank + 1);
+        let gaps: BTreeSet<usize> =
+            ranks.iter().flat_map(|rank| [rank.saturating_sub(1), *rank]).filter(is_gap).collect();
+        let left =
+            ranks.windows(2).filter(|two| two[0] + 1 < two[1]).flat_map(|two| [two[0] + 1, two[1] - 1]);
+        let left = left.filter_map(|rank| Some((rank, place(rank)?))).collect();
         (!gaps.is_empty()).then_some(Move { sheet, axis, before, now, placed, gaps, left })
     }
 
@@ -169,26 +218,21 @@ impl<'a> Move<'a> {
     ) -> Option<bool> {
         old.sheet.or(home.map(|home| home.sheet)).filter(|sheet| *sheet == self.sheet)?;
         let (ends, new_ends) = (self.ends(old)?, self.ends(new)?);
-        let span = |lines: &Lines, [one, other]: [StoredPart<'_>; 2]| {
-            lines.span(lines.line(one.id)?, lines.line(other.id)?)
-        };
-        let ((first, last), now) = (span(self.before, ends)?, span(self.now, new_ends)?);
+        let (before, now) = (self.before.between(ends)?, self.now.between(new_ends)?);
         // These lines keep their order, so it is enough to look at two of them.
-        let left = &self.left[self.left.partition_point(|(at, _)| *at < first)..];
-        let left = &left[..left.partition_point(|(at, _)| *at <= last)];
-        if [left.first(), left.last()].into_iter().flatten().any(|(_, to)| !(now.0..=now.1).contains(to)) {
+        let mut left = self.left.range(before.clone());
+        if [left.next(), left.next_back()].into_iter().flatten().any(|(_, to)| !now.contains(to)) {
             return Some(true);
         }
         let own = home.filter(|home| home.sheet == self.sheet);
         let own = own.and_then(|home| self.distance(home.lines[usize::from(self.axis == Axis::Col)]));
         let has_left = |end: StoredPart<'_>| {
-            let distance = self.before.line(end.id).and_then(|line| self.distance(line));
+            let distance = self.now.lines.line(end.id).and_then(|line| self.distance(line));
             // A sorted formula takes its references along, as in a running total.
             distance.is_some_and(|by| by != 0) && (end.absolute || distance != own)
         };
-        let gap = self.gaps.get(self.gaps.partition_point(|at| *at < first));
-        let has_gap = gap.is_some_and(|at| *at < last);
-        Some(ends == new_ends && (first, last) != now && has_gap && ends.into_iter().any(has_left))
+        let has_gap = self.gaps.range(before.start..).next().is_some_and(|rank| rank + 1 < before.end);
+        Some(ends == new_ends && before != now && has_gap && ends.into_iter().any(has_left))
     }
 
     fn ends<'r>(&self, reference: &StoredReference<'r>) -> Option<[StoredPart<'r>; 2]> {
@@ -196,9 +240,9 @@ impl<'a> Move<'a> {
         Some([part(reference.first)?, part(reference.last?)?])
     }
 
-    /// Returns the number of positions by which a line was moved. `None` if it has its old entry.
+    /// Returns the number of ranks by which a line was moved. `None` if it has its old entry.
     fn distance(&self, line: Line) -> Option<isize> {
-        let (from, to) = (self.before.position(line)?, self.now.position(line)?);
+        let (from, to) = (self.before.of(line)?, self.now.of(line)?);
         self.placed.contains(&line).then(|| to as isize - from as isize)
     }
 }
@@ -246,8 +290,7 @@ mod tests {
         ben.type_all(&other, &cells).unwrap();
         sort(&mut ana);
         ana.insert_lines(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
-        let news = ana.document().encode_since(&ben.document().state_vector()).unwrap();
-        assert!(ben.apply(&[&news]).0.contains(&torn("Totals!A1, Totals!A2, Totals!A3, …")[0]));
+        assert_eq!(catch_up(&ana, &mut ben).as_slice(), torn("Totals!A1, Totals!A2, Totals!A3, …"));
     }
 
     #[test]
@@ -273,6 +316,34 @@ mod tests {
         assert_eq!(warnings(&sort(&mut ana), &mut ben), []);
         assert_eq!(warnings(&ana.undo().unwrap(), &mut ben), []);
         assert_eq!(warnings(&ana.move_lines(FIRST_SHEET, Axis::Row, 3, 1, 9).unwrap(), &mut ben), []);
+    }
+
+    /// Passes on everything that the other person lacks, as after a pause. Returns the warning.
+    fn catch_up(from: &SheetDocument, to: &mut SheetDocument) -> Option<Change> {
+        let news = from.document().encode_since(&to.document().state_vector()).unwrap();
+        to.apply(&[&news]).0.into_iter().find(|change| matches!(change, Change::Torn(_)))
+    }
+
+    #[test]
+    fn rows_that_were_inserted_or_deleted_beside_a_sort_are_not_taken_for_moved() {
+        let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A6)"), (152, "=SUM(A2:A151)")]);
+        ana.insert_lines(FIRST_SHEET, Axis::Row, 150, 1).unwrap();
+        assert_eq!(catch_up(&ana, &mut ben), None);
+        ana.insert_lines(FIRST_SHEET, Axis::Row, 3, 2).unwrap();
+        ana.delete_lines(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
+        ana.arrange_rows(FIRST_SHEET, area(1, 0, 6, 1), &[1, 5, 4, 3, 2, 6]).unwrap();
+        assert_eq!(catch_up(&ana, &mut ben), None);
+    }
+
+    #[test]
+    fn a_sort_that_never_ends_is_checked_in_the_end() {
+        let [mut ana, mut ben] = with_amounts(&[]);
+        ben.type_into(FIRST_SHEET, at(8, 1), "=SUM(A2:A6)").unwrap();
+        let mut sorted = sort(&mut ana);
+        sorted.updates.pop();
+        assert_eq!(warnings(&sorted, &mut ben), []);
+        let later: Vec<Change> = (0..NEW_ORDER_TRANSACTIONS_MAX).flat_map(|_| ben.apply(&[]).0).collect();
+        assert_eq!(later, torn("B9"));
     }
 
     #[test]

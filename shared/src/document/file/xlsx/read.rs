@@ -95,7 +95,9 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
     let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
     losses.add(Lost::Formulas, drop_foreign_references(&mut book));
-    book.sheets.iter_mut().zip(all_arrays).for_each(|(sheet, arrays)| arrays.spill(&mut sheet.cells));
+    for (sheet, arrays) in book.sheets.iter_mut().zip(all_arrays) {
+        arrays.spill(&mut sheet.cells, &mut losses);
+    }
     let (names, others) = names(workbook.defined_names());
     losses.add(Lost::Names, others);
     book.names = names;
