@@ -91,11 +91,11 @@ fn who_wrote_a_sum_offline_is_told_of_a_sort_when_they_open_the_sheet_again() {
     for update in typed.updates.iter().chain(&sorted.updates) {
         socket.send(tungstenite::Message::binary(Message::Update(update).encode())).unwrap();
     }
-    wait::until("the rows are sorted", || has("\n\nsorted"));
+    wait::until("the rows are sorted", || has("\"\"\n\"\"\nsorted"));
 
     // Her sum is delivered while she works on something else.
     let ana = desktop.window("Ana", "other");
-    wait::until("the sum is there", || has("sorted\n\n0"));
+    wait::until("the sum is there", || has("sorted\n\"\"\n0"));
     ana.close();
     let ana = desktop.sheet("Ana", "budget");
     ana.wait_says("Somebody sorted or moved lines at the same time. Check the ranges in A5.");

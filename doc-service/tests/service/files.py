@@ -30,7 +30,7 @@ elif writer == "arrays":
     sheet.title = "Rows & columns"
     for row in (3, 4, 5):
         sheet.cell(row, 1, row)
-    for area, formula in [("C3:C5", "=A3:A5*2"), ("D3:D5", "=SUM(A3:A5)"), ("E3:F5", "=A3:A5+1")]:
+    for area, formula in [("C3:C5", "=A3:A5*2"), ("D3:D5", "=SUM(A3:A5)"), ("E3:F5", "=A3:A5+1"), ("G3:H60", "=A3")]:
         sheet[area[:2]] = formula
         sheet.formula_attributes[area[:2]] = {"t": "array", "ref": area}
     sheet["A6"] = "=SUM(C3:F5)"

@@ -82,6 +82,7 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
     for path in files {
         let made = import(&stage.service, "title=Prices&locale=sv_SE", &fs::read(&path).unwrap());
         let id = made["id"].as_str().unwrap();
+        assert_eq!(made["not_kept"]["values"], Value::Null, "{path:?}");
         let csv = |sheet: &str| {
             let path = format!("/documents/{id}?format=csv&sheet={sheet}");
             request(&stage.service, "GET", &path, None).body
@@ -116,11 +117,12 @@ fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
         office::convert(format, &[&file("arrays.xlsx")], &file("office"));
     }
     let theirs = fs::read_to_string(file("office/arrays.csv")).unwrap();
-    assert!(theirs.contains("5,,10,12,6,6\n90,"), "{theirs}");
+    assert!(theirs.contains("5,,10,12,6,6,3,3\n90,"), "{theirs}");
     for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.ods"] {
         let made = import(&stage.service, "title=Arrays", &fs::read(file(name)).unwrap());
         let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
         assert_eq!(request(&stage.service, "GET", &path, None).body, theirs, "{name}");
+        assert_eq!(made["not_kept"]["values"], Value::Null, "{name}");
     }
 }
 

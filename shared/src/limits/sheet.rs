@@ -214,6 +214,12 @@ pub const FILE_MEMORY_BYTES_MAX: u64 = 3 * 1024 * 1024 * 1024;
 /// Longest time to read a spreadsheet file, seconds.
 pub const FILE_SECONDS_MAX: u64 = 20;
 
+/// Longest part of that time in which formulas are computed to compare their values, seconds.
+pub const FILE_COMPARISON_SECONDS_MAX: u64 = 5;
+
+/// Most formulas that get a note because they have another value than in their file.
+pub const FILE_NOTED_FORMULAS_MAX: usize = 100;
+
 /// Most merged areas in one sheet of a file.
 pub const FILE_MERGES_MAX: usize = 10_000;
 

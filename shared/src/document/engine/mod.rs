@@ -47,6 +47,8 @@ pub use calculator::Calculator;
 pub use input::{CellInput, Input, WorkbookInput};
 pub use look::Look;
 pub use process::{Program, serve_if_asked};
+#[cfg(feature = "files")]
+pub(super) use rewrite::functions::repeats_for_each;
 pub use value::{Value, Values};
 
 /// Stack size of the engine's thread, bytes. It is address space, not memory. An engine parses recursively,

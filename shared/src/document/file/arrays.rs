@@ -9,6 +9,9 @@ use crate::document::sheet::book::BookCell;
 use crate::document::sheet::{Area, Position, Typed};
 use crate::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
+/// Most cells of a constant array that is added to a formula.
+const CONSTANT_CELLS_MAX: usize = 100;
+
 /// The array formulas of one sheet.
 #[derive(Default)]
 pub(super) struct Arrays {
@@ -31,10 +34,10 @@ impl Arrays {
         Ok(())
     }
 
-    /// Makes room for the formulas. The values of one that could not be kept stay.
-    pub(super) fn spill(&self, cells: &mut Vec<BookCell>, losses: &mut Losses) {
+    /// Makes room for the formulas, and returns their areas. The values of one that could not be kept stay.
+    pub(super) fn spill(&self, cells: &mut Vec<BookCell>, losses: &mut Losses) -> Vec<Area> {
         if self.areas.is_empty() {
-            return;
+            return Vec::new();
         }
         let places: HashMap<Position, usize> = cells.iter().map(|cell| cell.at).zip(0..).collect();
         let mut covered = HashSet::new();
@@ -47,13 +50,22 @@ impl Arrays {
             }
             let Some(formula) = &mut cell.formula else { continue };
             if is_repeated {
-                let (rows, cols) = (area.rows(), area.cols());
-                *formula = format!("=IF(SEQUENCE({rows},{cols}),{})", formula.trim_start_matches('='));
+                *formula = format!("=IF({},{})", all_true(*area), formula.trim_start_matches('='));
             }
             covered.extend(area.positions().skip(1));
         }
         cells.retain(|cell| !covered.contains(&cell.at));
+        self.areas.values().map(|(area, _)| *area).collect()
     }
+}
+
+/// Returns a condition that has the size of an area, and holds everywhere.
+fn all_true(area: Area) -> String {
+    // LibreOffice knows `SEQUENCE` only since 24.8.
+    if area.cells() > CONSTANT_CELLS_MAX {
+        return format!("SEQUENCE({},{})", area.rows(), area.cols());
+    }
+    format!("{{{}}}", vec![vec!["1"; area.cols()].join(","); area.rows()].join(";"))
 }
 
 /// Returns true if all rows or all columns of an area have the same values, as far as the file says. A

@@ -11,6 +11,7 @@ use crate::document::engine::input::{Input, WorkbookInput};
 use crate::document::engine::process::{EngineProcess, ProcessHandle};
 use crate::document::engine::{Program, STACK_BYTES, Values};
 use crate::document::sheet::{Area, Position, Sheet, Workbook};
+use crate::limits::CALCULATION_SECONDS_MAX;
 
 /// A file, and the parts of the document that it does not keep.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,7 +77,8 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileEr
         return Ok(areas);
     }
     let input = Arc::new(WorkbookInput::of(workbook));
-    for Computed { sheet, row, col, .. } in compute(&input).ok_or(FileError::Limit)?.values {
+    let outcome = compute(&input, CALCULATION_SECONDS_MAX).ok_or(FileError::Limit)?;
+    for Computed { sheet, row, col, .. } in outcome.values {
         let Some((cells, areas)) = input.sheets.get(sheet).zip(areas.get_mut(sheet)) else { continue };
         // The cells of an area come one after the other. The first one has the formula.
         match areas.last_mut() {
@@ -90,9 +92,11 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileEr
     Ok(areas)
 }
 
-fn compute(workbook: &Arc<WorkbookInput>) -> Option<Outcome> {
+/// Computes all formulas once, in at most so many seconds.
+pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Outcome> {
     let batch = Batch { load: Some(workbook.clone()), edits: Vec::new() };
     if let Some(program) = Program::own() {
+        let program = Program { seconds, ..program };
         return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok();
     }
     let engine = thread::Builder::new().stack_size(STACK_BYTES);

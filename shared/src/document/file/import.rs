@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::comparison::compare;
 use super::losses::{Losses, Lost};
 use super::text::{self, TextForm};
 use super::{FileError, Format, ods, package, xlsx};
@@ -46,7 +47,7 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
         return Err(FileError::Damaged("it has no sheet".to_owned()));
     }
     let mut document = SheetDocument::new(client).map_err(|bad| FileError::Damaged(bad.to_string()))?;
-    let (edit, not_taken) = document.import(&book)?;
+    let (mut edit, not_taken) = document.import(&book)?;
     losses.add(Lost::Formulas, not_taken.formulas);
     losses.add(Lost::Names, not_taken.names);
     losses.add(Lost::Notes, not_taken.notes);
@@ -57,6 +58,7 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     if edit.updates.iter().map(Vec::len).sum::<usize>() > DOCUMENT_BYTES_MAX {
         return Err(EditError::TooLarge.into());
     }
+    compare(&book, &mut document, &mut edit, &mut losses);
     Ok(Imported { updates: edit.updates, losses })
 }
 

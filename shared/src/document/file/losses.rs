@@ -51,6 +51,10 @@ pub enum Lost {
     Looks,
     /// Formulas that cannot be kept. Their cells have the values.
     Formulas,
+    /// Values of formulas that give others here. The first cells have a note with that of the file.
+    Values,
+    /// Values of formulas that take too long to compare.
+    UncomparedValues,
     /// Names for formulas.
     Names,
     /// Other sheets, in a format for one sheet.
@@ -103,6 +107,13 @@ impl Lost {
             Lost::HiddenSheets => ("hidden sheet is shown", "hidden sheets are shown"),
             Lost::RichTexts => ("text with formats inside it", "texts with formats inside them"),
             Lost::Formulas => ("formula (its value stays)", "formulas (their values stay)"),
+            Lost::Values => (
+                "value of a formula (it gives another one here: see the note on its cell)",
+                "values of formulas (they give others here: see the notes on their cells)",
+            ),
+            Lost::UncomparedValues => {
+                return "values of formulas (they are computed anew, and could not be compared)".to_owned();
+            }
             Lost::Names => ("name for a formula", "names for formulas"),
             Lost::Sheets => ("other sheet", "other sheets"),
             Lost::SheetNames => ("name of a sheet is shortened", "names of sheets are shortened"),

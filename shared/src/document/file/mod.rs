@@ -11,12 +11,13 @@
 //! - [`losses`]: parts of a file or document that the other one cannot keep.
 //! - `package`: files inside an xlsx file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
 //! - `moment`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
-//! - `arrays`: array formulas of files.
+//! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
 //!
 //! [`Book`](crate::document::sheet::book::Book) is the form between a document and all of these.
 
 mod arrays;
+mod comparison;
 pub mod convert;
 mod element;
 pub mod export;

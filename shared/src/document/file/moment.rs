@@ -5,8 +5,9 @@ use crate::document::sheet::{InputContext, Typed};
 /// Reads `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S`. The number has a format with all its parts.
 /// Anything else stays a text.
 pub(super) fn read(text: String) -> Typed {
-    if let Some(days) = text.strip_prefix("PT").and_then(duration) {
-        return Typed::Number(days, Some("[hh]:mm:ss".to_owned()));
+    let (sign, length) = text.strip_prefix('-').map_or((1.0, &*text), |length| (-1.0, length));
+    if let Some(days) = length.strip_prefix("PT").and_then(duration) {
+        return Typed::Number(sign * days, Some("[hh]:mm:ss".to_owned()));
     }
     let plain = text.trim_end_matches('Z').replace('T', " ");
     match Typed::parse(&plain, &InputContext::default()) {
@@ -40,6 +41,7 @@ mod tests {
         assert_eq!(number("2026-02-14"), 46_067.0);
         assert_eq!(number("2026-02-14T12:00:00"), 46_067.5);
         assert_eq!(number("PT30H00M00S"), 1.25);
+        assert_eq!(number("-PT06H00M00S"), -0.25);
         assert_eq!(read("PTA".into()), Typed::Text("PTA".into()));
     }
 }

@@ -62,10 +62,9 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
             losses.add(Lost::Formulas, usize::from(cell.formula.is_none()));
         }
         let mut cells = cells.into_values().collect();
-        if let Some(arrays) = arrays.get(&sheet.name) {
-            arrays.spill(&mut cells, &mut losses);
-        }
-        book.sheets.push(BookSheet { name: sheet.name, cells, styles, ..BookSheet::default() });
+        let arrays = arrays.get(&sheet.name).map(|arrays| arrays.spill(&mut cells, &mut losses));
+        let arrays = arrays.unwrap_or_default();
+        book.sheets.push(BookSheet { name: sheet.name, cells, styles, arrays, ..BookSheet::default() });
     }
     let names = workbook.defined_names().iter();
     let named = names.filter_map(|(name, area)| Some((name.clone(), format!("={}", reference(area)?))));
@@ -148,12 +147,18 @@ fn content(value: &Data) -> Typed {
     }
 }
 
-/// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file.
+/// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file, or to
+/// a range of sheets.
 fn typed(formula: &str) -> Option<String> {
     let (_, mut rest) = formula.split_once('=')?;
     let mut out = String::from("=");
     let (mut is_quoted, mut braces) = (false, 0);
     while let Some(c) = rest.chars().next() {
+        // Functions that are not in the standard have the name of their first maker.
+        if let Some(after) = rest.strip_prefix("COM.MICROSOFT.").filter(|_| !is_quoted) {
+            rest = after;
+            continue;
+        }
         rest = &rest[c.len_utf8()..];
         match c {
             '"' => is_quoted = !is_quoted,
@@ -182,7 +187,7 @@ fn reference(text: &str) -> Option<String> {
     if text.starts_with('#') {
         return Some("#REF!".to_owned());
     }
-    let mut out = String::new();
+    let (mut out, mut first_sheet) = (String::new(), "");
     for (at, part) in corners(text).into_iter().enumerate() {
         let (sheet, cell) = part.rsplit_once('.')?;
         if sheet.contains('#') {
@@ -191,10 +196,12 @@ fn reference(text: &str) -> Option<String> {
         match (at, sheet.strip_prefix('$').unwrap_or(sheet)) {
             (0, "") => {}
             (0, sheet) => {
+                first_sheet = sheet;
                 let name = sheet.trim_matches('\'');
                 out.push_str(&format!("'{name}'!"));
             }
-            _ => out.push(':'),
+            (_, sheet) if sheet.is_empty() || sheet == first_sheet => out.push(':'),
+            _ => return None,
         }
         out.push_str(cell);
     }
@@ -225,6 +232,8 @@ mod tests {
             ("of:=SUM([.A1:.B2];1)", Some("=SUM(A1:B2,1)")),
             ("of:=[$'It''s: 1.5'.$A$1]&\";[.A1]\"", Some("='It''s: 1.5'!$A$1&\";[.A1]\"")),
             ("of:=SUM({1;2|3;4})", Some("=SUM({1,2;3,4})")),
+            ("of:=COM.MICROSOFT.CONCAT([$Jan.A1:$Jan.A2])", Some("=CONCAT('Jan'!A1:A2)")),
+            ("of:=SUM([$Jan.A1:$Mar.A1])", None),
             ("of:=['file:///a.ods'#$Sheet1.A1]", None),
         ] {
             assert_eq!(typed(theirs).as_deref(), ours);

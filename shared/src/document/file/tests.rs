@@ -216,3 +216,40 @@ fn damaged_and_huge_files_are_refused_in_words() {
     let file = file.finish().unwrap().into_inner();
     assert!(matches!(refused(&file), FileError::TooLarge(_)));
 }
+
+#[test]
+fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
+    let mut book = rust_xlsxwriter::Workbook::new();
+    let sheet = book.add_worksheet();
+    sheet.write_column(0, 0, [10, 20, 30]).unwrap();
+    let formulas = [
+        ("=A1/3", "3.33333333333333"),
+        ("=TODAY()", "45000"),
+        ("=B2+1", "45001"),
+        ("=1/0", "#NUM!"),
+        ("=A1>1", "1"),
+        // The file has the value of a program that knows this name.
+        ("=IFERROR(SUM(Orders),0)", "900"),
+        // In the file, the formula has only its first value.
+        ("=A1:A3*2", "20"),
+    ];
+    for (row, (formula, value)) in (0..).zip(formulas) {
+        sheet.write_formula(row, 1, rust_xlsxwriter::Formula::new(formula).set_result(value)).unwrap();
+    }
+    let (ours, losses) = document(&book.save_to_buffer().unwrap());
+    assert_eq!(
+        losses.words(),
+        ["2 values of formulas (they give others here: see the notes on their cells)"]
+    );
+    let noted = ours.workbook().sheets()[0].notes_in(area("A1", "C9"));
+    let noted: Vec<String> =
+        noted.iter().map(|(at, note)| format!("{} {}", at.name(), notes::words(note))).collect();
+    let (value, size) = ("had the value 900", "filled 1 cell");
+    assert_eq!(
+        noted,
+        [
+            format!("B6 Import: In the file, this formula {value}."),
+            format!("B7 Import: In the file, this formula {size}.")
+        ]
+    );
+}

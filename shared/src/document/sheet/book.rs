@@ -127,6 +127,14 @@ struct Palette {
 }
 
 impl Book {
+    /// Returns true if the values of formulas are known. Some programs write none, or 0 for all.
+    pub fn has_values(&self) -> bool {
+        let is_known = |cell: &BookCell| {
+            cell.formula.is_some() && !matches!(cell.value, Typed::Nothing | Typed::Number(0.0, _))
+        };
+        self.sheets.iter().any(|sheet| sheet.cells.iter().any(is_known))
+    }
+
     /// Makes the form of a document for a file. `names` has the names of the sheets in the file. `value`
     /// returns the value of a cell, and `spilled` the cells without content that formulas fill.
     pub fn of(

@@ -116,6 +116,18 @@ pub(super) fn parameter(function: &str, place: usize) -> Parameter {
     }
 }
 
+/// Returns true if a function gives one result for each cell of an area in this argument.
+#[cfg(feature = "files")]
+pub(in crate::document) fn repeats_for_each(function: &str, place: usize) -> bool {
+    match function {
+        "ROW" | "COLUMN" | "TRANSPOSE" => true,
+        // These arguments are conditions.
+        "COUNTIF" | "COUNTIFS" | "SUMIF" | "AVERAGEIF" => place % 2 == 1,
+        "SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS" => place > 0 && place.is_multiple_of(2),
+        _ => parameter(function, place) != Parameter::Range,
+    }
+}
+
 /// Returns true if the engine itself returns an array for an array.
 pub(super) fn is_elementwise(function: &str) -> bool {
     lists(ELEMENTWISE, function)

@@ -34,7 +34,7 @@ mod arrays;
 mod children;
 mod comparisons;
 mod criteria;
-mod functions;
+pub(super) mod functions;
 mod groups;
 mod lookups;
 mod number_format;

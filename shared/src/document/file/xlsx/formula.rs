@@ -1,37 +1,10 @@
 //! Formulas as files have them. A file marks functions and parameters that are newer than Excel 2007 with
 //! prefixes, which nobody types.
 
-use crate::document::formula::scan::{Piece, scan};
+use std::collections::BTreeSet;
 
-/// Functions of one value. With an area, they return a value for each of its cells.
-const OF_ONE_VALUE: &[&str] = &[
-    "ABS(",
-    "DAY(",
-    "EXP(",
-    "FIND(",
-    "IF(",
-    "INT(",
-    "ISBLANK(",
-    "ISERROR(",
-    "ISNUMBER(",
-    "ISTEXT(",
-    "LEFT(",
-    "LEN(",
-    "LN(",
-    "LOWER(",
-    "MID(",
-    "MOD(",
-    "MONTH(",
-    "RIGHT(",
-    "ROUND(",
-    "SQRT(",
-    "TEXT(",
-    "TRIM(",
-    "UPPER(",
-    "VALUE(",
-    "WEEKDAY(",
-    "YEAR(",
-];
+use crate::document::engine::repeats_for_each;
+use crate::document::formula::scan::{Piece, scan};
 
 /// Prefixes that a file adds, the longest first.
 const PREFIXES: [&str; 4] = ["_xlfn._xlws.", "_xlfn.", "_xlws.", "_xlpm."];
@@ -71,6 +44,12 @@ pub(super) fn unquoted(formula: &str) -> Option<String> {
     (!text.replace("\"\"", "").contains('"')).then(|| text.replace("\"\"", "\""))
 }
 
+/// Returns the names that stand for several cells, in capitals.
+pub(super) fn names_of_areas(names: &[(String, String)]) -> BTreeSet<String> {
+    let has_area = |formula| tokens(formula, &BTreeSet::new()).iter().any(|it| matches!(it, Token::Area));
+    names.iter().filter(|(_, formula)| has_area(formula)).map(|(name, _)| name.to_uppercase()).collect()
+}
+
 /// Longest formula in a file, code units of UTF-16. Excel refuses a file with a longer one.
 const UNITS_MAX: usize = 8_192;
 
@@ -82,28 +61,76 @@ pub(super) fn can_be_written(formula: &str) -> bool {
 }
 
 /// Returns true if a formula computes with each cell of an area, such as `=SUM(A1:A3*2)`. In a file, such a
-/// formula is an array formula. Otherwise other programs take only one cell of the area.
-pub(super) fn is_array(formula: &str) -> bool {
+/// formula is an array formula. Otherwise other programs take only one cell of the area. `areas` are the
+/// names of areas, in capitals.
+pub(super) fn is_array(formula: &str, areas: &BTreeSet<String>) -> bool {
     let upper = formula.to_uppercase();
-    // This function always takes all cells.
-    let Some(pieces) = scan(&upper).ok().filter(|_| !upper.starts_with("=SUMPRODUCT(")) else { return false };
-    let text = |at: Option<usize>| match at.and_then(|at| pieces.get(at)) {
-        Some(Piece::Text(text)) => text.trim(),
-        _ => "",
-    };
-    let is_operator = |c: char| "+-*/^&=<>".contains(c);
-    pieces.iter().enumerate().any(|(at, piece)| {
-        let is_area = matches!(piece, Piece::Reference { target, .. } if target.last.is_some());
-        let (before, after) = (text(at.checked_sub(1)), text(Some(at + 1)));
-        let of_one_value = OF_ONE_VALUE.iter().any(|function| {
-            let name = before.strip_suffix(function);
-            name.is_some_and(|rest| !rest.ends_with(|c: char| c.is_alphanumeric() || c == '.'))
-        });
-        is_area
-            && (of_one_value
-                || before.len() > 1 && before.ends_with(is_operator)
-                || after.starts_with(is_operator))
-    })
+    let tokens = tokens(&upper, areas);
+    let is_operator = |at: usize| matches!(tokens.get(at), Some(Token::Operator)) && at > 0;
+    // The open calls, each with the position of its current argument.
+    let mut calls: Vec<(&str, usize)> = Vec::new();
+    for (at, token) in tokens.iter().enumerate() {
+        match token {
+            Token::Open(function) => calls.push((function, 0)),
+            Token::Close => drop(calls.pop()),
+            Token::Comma => calls.last_mut().into_iter().for_each(|(_, place)| *place += 1),
+            // This function computes its arguments as arrays by itself, unless they have a condition.
+            Token::Area
+                if calls.iter().any(|(function, _)| *function == "SUMPRODUCT")
+                    && calls.iter().all(|(function, _)| !function.starts_with("IF")) => {}
+            Token::Area => {
+                let for_each =
+                    calls.last().is_some_and(|(function, place)| repeats_for_each(function, *place));
+                if for_each || is_operator(at.saturating_sub(1)) || is_operator(at + 1) {
+                    return true;
+                }
+            }
+            Token::Operator | Token::Other => {}
+        }
+    }
+    false
+}
+
+/// A part of a formula.
+enum Token<'a> {
+    /// A bracket, with the name of its function if it has one.
+    Open(&'a str),
+    Close,
+    Comma,
+    Operator,
+    /// A reference to several cells, or a name for them.
+    Area,
+    Other,
+}
+
+fn tokens<'a>(formula: &'a str, areas: &BTreeSet<String>) -> Vec<Token<'a>> {
+    let mut tokens = Vec::new();
+    for piece in scan(formula).unwrap_or_default() {
+        let text = match piece {
+            Piece::Text(text) => text,
+            Piece::Reference { target, .. } => {
+                tokens.push(if target.last.is_some() { Token::Area } else { Token::Other });
+                continue;
+            }
+        };
+        let is_sign = |c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.');
+        // Every second part is a text in quotes.
+        for part in text.split('"').step_by(2).flat_map(|part| part.split_inclusive(is_sign)) {
+            let word = part.trim_end_matches(is_sign);
+            let sign = &part[word.len()..];
+            if !word.is_empty() && sign != "(" {
+                tokens.push(if areas.contains(word) { Token::Area } else { Token::Other });
+            }
+            tokens.push(match sign {
+                "(" | "{" => Token::Open(word),
+                ")" | "}" => Token::Close,
+                "," => Token::Comma,
+                "+" | "-" | "*" | "/" | "^" | "&" | "=" | "<" | ">" | "%" => Token::Operator,
+                _ => continue,
+            });
+        }
+    }
+    tokens
 }
 
 #[cfg(test)]
@@ -121,15 +148,33 @@ mod tests {
 
     #[test]
     fn formulas_that_compute_with_each_cell_of_an_area_are_array_formulas() {
-        for array in
-            ["=SUM(A1:A3*2)", "=SUM(-A1:A3)", "=MAX(LEN(A1:A3))", "=SUM(IF(A1:A3>1,1))", "=A1:A3&\"x\""]
-        {
-            assert!(is_array(array), "{array}");
+        let areas = BTreeSet::from(["PRICE".to_owned()]);
+        for array in [
+            "=SUM(A1:A3*2)",
+            "=SUM(-A1:A3)",
+            "=MAX(LEN(A1:A3))",
+            "=SUM(IF(A1:A3>1,1))",
+            "=A1:A3&\"x\"",
+            "=SUM(Price * Price)",
+            "=SUM(IF(ISNUMBER(SEARCH(\"p,(\",C1:C5)),1))",
+            "=SUM(1/COUNTIF(C1:C5,C1:C5))",
+            "=SUM(SUMIFS(A1:A5,C1:C5,D1:D2))",
+            "=SUM(LARGE(A1:A5,ROW(A1:A3)))",
+            "=SUMPRODUCT(IF(A1:A3>1,1,0))",
+        ] {
+            assert!(is_array(array, &areas), "{array}");
         }
-        for plain in
-            ["=SUM(A1:A3)*2", "=SUMPRODUCT(A1:A3*B1:B3)", "=COUNTIF(A1:A3,\">1\")", "=A1*2", "=A1:A3"]
-        {
-            assert!(!is_array(plain), "{plain}");
+        for plain in [
+            "=SUM(A1:A3)*2",
+            "=1+SUMPRODUCT(A1:A3*B1:B3)",
+            "=COUNTIF(A1:A3,\">1\")",
+            "=A1*2",
+            "=A1:A3",
+            "=SUM(Price)*Rate&\"Price\"",
+            "=IFERROR(VLOOKUP(A1,B1:C9,2,0),INDEX(Price,MATCH(A1,B:B,0)))",
+            "=SUMIFS(A1:A5,C1:C5,D1)",
+        ] {
+            assert!(!is_array(plain, &areas), "{plain}");
         }
     }
 }

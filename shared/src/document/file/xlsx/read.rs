@@ -96,7 +96,7 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
     losses.add(Lost::Formulas, drop_foreign_references(&mut book));
     for (sheet, arrays) in book.sheets.iter_mut().zip(all_arrays) {
-        arrays.spill(&mut sheet.cells, &mut losses);
+        sheet.arrays = arrays.spill(&mut sheet.cells, &mut losses);
     }
     let (names, others) = names(workbook.defined_names());
     losses.add(Lost::Names, others);
@@ -160,11 +160,7 @@ fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -
 /// Turns the formulas into those that people type. Cells that refer to other files or to tables keep only
 /// their values. Returns their number.
 fn drop_foreign_references(book: &mut Book) -> usize {
-    let is_known = |cell: &BookCell| {
-        cell.formula.is_some() && !matches!(cell.value, Typed::Nothing | Typed::Number(0.0, _))
-    };
-    // Some programs write 0 as the value of every formula.
-    let has_values = book.sheets.iter().any(|sheet| sheet.cells.iter().any(is_known));
+    let has_values = book.has_values();
     let mut dropped = 0;
     for cell in book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells) {
         let Some(stored) = cell.formula.take() else { continue };

@@ -1,6 +1,6 @@
 //! Writes a file.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{Cursor, Read, Write};
 
 use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
@@ -61,6 +61,7 @@ pub(in crate::document::file) fn write(
         sheet.arrays = arrays;
     }
     let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
+    let areas = formula::names_of_areas(&book.names);
     let mut file = rust_xlsxwriter::Workbook::new();
     let (mut has_marks, mut merged) = (false, 0);
     for sheet in &book.sheets {
@@ -68,6 +69,7 @@ pub(in crate::document::file) fn write(
         let writer = Writer {
             sheet,
             formats: &formats,
+            areas: &areas,
             losses: &mut losses,
             has_marks: &mut has_marks,
             merged: &mut merged,
@@ -122,6 +124,8 @@ fn beginning(text: &str, units: usize) -> &str {
 struct Writer<'b> {
     sheet: &'b BookSheet,
     formats: &'b [Format],
+    /// The names that stand for several cells.
+    areas: &'b BTreeSet<String>,
     losses: &'b mut Losses,
     has_marks: &'b mut bool,
     /// Number of merged cells in all sheets so far. Each takes memory, even if it is empty.
@@ -271,7 +275,7 @@ impl Writer<'_> {
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
                     array.map_or((row, col), |area| (area.last_row as u32, area.last_col as u16));
-                let is_array = array.is_some() || formula::is_array(text);
+                let is_array = array.is_some() || formula::is_array(text, self.areas);
                 match (is_array, format) {
                     (false, None) => out.write_formula(row, col, formula)?,
                     (false, Some(format)) => out.write_formula_with_format(row, col, formula, format)?,
