@@ -67,28 +67,46 @@ pub(super) fn is_array(formula: &str, areas: &BTreeSet<String>) -> bool {
     let upper = formula.to_uppercase();
     let tokens = tokens(&upper, areas);
     let is_operator = |at: usize| matches!(tokens.get(at), Some(Token::Operator)) && at > 0;
-    // The open calls, each with the position of its current argument.
-    let mut calls: Vec<(&str, usize)> = Vec::new();
+    let mut calls: Vec<Call<'_>> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
-        match token {
-            Token::Open(function) => calls.push((function, 0)),
-            Token::Close => drop(calls.pop()),
-            Token::Comma => calls.last_mut().into_iter().for_each(|(_, place)| *place += 1),
-            // This function computes its arguments as arrays by itself, unless they have a condition.
-            Token::Area
-                if calls.iter().any(|(function, _)| *function == "SUMPRODUCT")
-                    && calls.iter().all(|(function, _)| !function.starts_with("IF")) => {}
-            Token::Area => {
-                let for_each =
-                    calls.last().is_some_and(|(function, place)| repeats_for_each(function, *place));
-                if for_each || is_operator(at.saturating_sub(1)) || is_operator(at + 1) {
-                    return true;
-                }
+        if let (Token::Comma | Token::Close, Some(call)) = (token, calls.last_mut()) {
+            // Without a row or a column, this function gives all of them.
+            let is_all = matches!(tokens[..at], [.., Token::Comma] | [.., Token::Comma, Token::Zero]);
+            call.gives_area |= call.function == "INDEX" && is_all;
+            call.place += 1;
+        }
+        // The first token of an area that ends here.
+        let start = match token {
+            Token::Open(function) => {
+                let gives_area = matches!(*function, "OFFSET" | "INDIRECT");
+                calls.push(Call { function, start: at, place: 0, gives_area });
+                None
             }
-            Token::Operator | Token::Other => {}
+            Token::Close => calls.pop().filter(|call| call.gives_area).map(|call| call.start),
+            Token::Area => Some(at),
+            Token::Comma | Token::Operator | Token::Zero | Token::Other => None,
+        };
+        let Some(start) = start else { continue };
+        // This function computes its arguments as arrays by itself, unless they have a condition.
+        let is_in_product = calls.iter().any(|call| call.function == "SUMPRODUCT")
+            && calls.iter().all(|call| !call.function.starts_with("IF"));
+        let for_each = calls.last().is_some_and(|call| repeats_for_each(call.function, call.place));
+        if !is_in_product && (for_each || is_operator(start.saturating_sub(1)) || is_operator(at + 1)) {
+            return true;
         }
     }
     false
+}
+
+/// A call whose bracket is open.
+struct Call<'a> {
+    function: &'a str,
+    /// Position of its first token.
+    start: usize,
+    /// Position of its current argument.
+    place: usize,
+    /// True if its result may be several cells.
+    gives_area: bool,
 }
 
 /// A part of a formula.
@@ -100,6 +118,7 @@ enum Token<'a> {
     Operator,
     /// A reference to several cells, or a name for them.
     Area,
+    Zero,
     Other,
 }
 
@@ -119,7 +138,11 @@ fn tokens<'a>(formula: &'a str, areas: &BTreeSet<String>) -> Vec<Token<'a>> {
             let word = part.trim_end_matches(is_sign);
             let sign = &part[word.len()..];
             if !word.is_empty() && sign != "(" {
-                tokens.push(if areas.contains(word) { Token::Area } else { Token::Other });
+                tokens.push(match word {
+                    "0" => Token::Zero,
+                    name if areas.contains(name) => Token::Area,
+                    _ => Token::Other,
+                });
             }
             tokens.push(match sign {
                 "(" | "{" => Token::Open(word),
@@ -148,7 +171,8 @@ mod tests {
 
     #[test]
     fn formulas_that_compute_with_each_cell_of_an_area_are_array_formulas() {
-        let areas = BTreeSet::from(["PRICE".to_owned()]);
+        let names = [("Price", "=Sheet1!$A$1:$A$3"), ("Rate", "=Sheet1!$B$1")];
+        let areas = names_of_areas(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
         for array in [
             "=SUM(A1:A3*2)",
             "=SUM(-A1:A3)",
@@ -160,6 +184,10 @@ mod tests {
             "=SUM(1/COUNTIF(C1:C5,C1:C5))",
             "=SUM(SUMIFS(A1:A5,C1:C5,D1:D2))",
             "=SUM(LARGE(A1:A5,ROW(A1:A3)))",
+            "=SUM(OFFSET(A1,0,0,3)*2)",
+            "=SUM(2*INDIRECT(\"A1:A3\"))",
+            "=MAX(INDEX(A1:B3,0,1)*2)",
+            "=MAX(LEN(INDEX(A1:B3,2,)))",
             "=SUMPRODUCT(IF(A1:A3>1,1,0))",
         ] {
             assert!(is_array(array, &areas), "{array}");
@@ -173,6 +201,7 @@ mod tests {
             "=SUM(Price)*Rate&\"Price\"",
             "=IFERROR(VLOOKUP(A1,B1:C9,2,0),INDEX(Price,MATCH(A1,B:B,0)))",
             "=SUMIFS(A1:A5,C1:C5,D1)",
+            "=SUM(OFFSET(A1,0,0,3))*2",
         ] {
             assert!(!is_array(plain, &areas), "{plain}");
         }
