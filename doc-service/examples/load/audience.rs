@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use shared::rt::time::{Duration, Instant, timeout_at};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
+use yrs::Doc;
 
 use super::client::{Receiver, Sender, Target};
 use super::latency::Latencies;
@@ -22,12 +23,14 @@ pub(crate) struct Audience {
     pub(crate) latencies: Latencies,
     /// Number of letters that arrived, at all clients together.
     delivered: usize,
+    /// Number of characters that the document had when it was opened.
+    characters_before: usize,
     /// Notified when an update arrives.
     arrived: Arc<Notify>,
 }
 
 impl Audience {
-    /// Opens an empty document for this many clients.
+    /// Opens a document for this many clients.
     pub(crate) async fn open(target: &Target, clients: usize) -> (Audience, Vec<Sender>) {
         let mut audience = Audience {
             target: target.clone(),
@@ -35,12 +38,13 @@ impl Audience {
             listening: Vec::new(),
             latencies: Latencies::default(),
             delivered: 0,
+            characters_before: 0,
             arrived: Arc::default(),
         };
         let mut senders = Vec::new();
         for _ in 0..clients {
-            let (sender, receiver, _) = target.open().await;
-            let replica = Arc::new(Mutex::new(Replica::default()));
+            let (sender, receiver, document) = target.open().await;
+            let replica = Arc::new(Mutex::new(Replica::of(document)));
             audience.listening.push(tokio::spawn(listen(
                 receiver,
                 replica.clone(),
@@ -49,7 +53,13 @@ impl Audience {
             audience.replicas.push(replica);
             senders.push(sender);
         }
+        audience.characters_before = audience.replicas[0].lock().text().chars().count();
         (audience, senders)
+    }
+
+    /// Returns a copy of the document for an author.
+    pub(crate) fn doc(&self) -> Doc {
+        self.replicas[0].lock().doc()
     }
 
     /// Waits until this many letters have arrived at everybody.
@@ -69,13 +79,14 @@ impl Audience {
         }
     }
 
-    /// Panics unless all clients have the same text, with this many characters. A client that comes now must
-    /// get it too.
+    /// Panics unless all clients have the same text, which has grown by this many characters. A client that
+    /// comes now must get it too.
     pub(crate) async fn check_all_have(self, characters: usize) {
+        assert!(!self.listening.iter().any(JoinHandle::is_finished), "a client lost its connection");
         self.listening.iter().for_each(JoinHandle::abort);
         let (_sender, _receiver, document) = self.target.open().await;
         let text = Replica::of(document).text();
-        assert_eq!(text.chars().count(), characters, "the document of a newcomer");
+        assert_eq!(text.chars().count(), self.characters_before + characters, "the document of a newcomer");
         for replica in &self.replicas {
             assert!(replica.lock().text() == text, "two clients have different documents");
         }

@@ -67,6 +67,12 @@ impl Target {
         (sender, receiver, document)
     }
 
+    /// Returns `count` documents whose names begin with that of this one. The first is this one.
+    pub(crate) fn several(&self, count: usize) -> Vec<Target> {
+        let numbered = |number| Target { document: format!("{}-{number}", self.document), ..self.clone() };
+        std::iter::once(self.clone()).chain((1..count).map(numbered)).collect()
+    }
+
     async fn dial(&self) -> (Sender, Receiver) {
         let (server, document) = (&self.server, &self.document);
         let socket = TcpStream::connect(server).await.expect("the server listens");

@@ -1,17 +1,31 @@
-//! Load on a running document service, or on Hocuspocus. It measures the latency of keystrokes between
-//! WebSocket clients, the number of edits per second that one document takes, or the time to open a long
-//! document. Prints one JSON object.
+//! Load on a running document service, or on Hocuspocus (`--protocol hocuspocus`). Prints one JSON object.
+//!
+//! With `--pid`, it also tells the processor time and the memory of that process and its children. The option
+//! may be repeated, for a node that runs by itself. The processor time begins with the first edit, and ends
+//! 3.5 s after the last one, when the documents are stored. A line on stderr tells a profiler when to begin.
 //!
 //! ```text
-//! cargo run --release -p doc-service --example load -- \
-//!     --server 127.0.0.1:8080 --clients 50 --seconds 10 --per-second 8
-//! cargo run --release -p doc-service --example load -- \
-//!     --server 127.0.0.1:8080 --clients 2 --readers 20 --document long
-//! cargo run --release -p doc-service --example load -- \
-//!     --server 127.0.0.1:8080 --cluster redis://127.0.0.1:7000 --flood 200000 --in-flight 1000
-//! cargo run --release -p doc-service --example load -- --server 127.0.0.1:8080 --burst 10000
-//! cargo run --release -p doc-service --example load -- \
-//!     --server 127.0.0.1:1234 --protocol hocuspocus --open 260000 --times 10
+//! cargo build --release -p doc-service --example load
+//! load="target/release/examples/load --server 127.0.0.1:8080 --pid $SERVER"
+//!
+//! # One typist in a long text. --text and --open take a number of edits, or a file with a Yjs update.
+//! $load --text 270000 --clients 1 --per-second 2 --seconds 18
+//! # Many documents with one typist each
+//! $load --documents 200 --clients 1 --per-second 2 --seconds 8
+//! # A room of 100, where 10 type
+//! $load --clients 100 --typists 10 --per-second 5 --seconds 8
+//! # Memory and processor time of idle documents of 2,000 letters. It needs a fresh server, and `ulimit -n`.
+//! $load --documents 1000 --idle 2000 --seconds 15
+//! # Cold open. The service needs `--idle-after 1s`.
+//! $load --open 270000 --times 5
+//!
+//! # Everybody types
+//! $load --clients 200 --per-second 5 --seconds 5
+//! # Readers come and go
+//! $load --clients 2 --readers 20 --document long
+//! # Edits as fast as one document takes them, by WebSocket and by RESP
+//! $load --burst 10000 --in-flight 100
+//! $load --flood 200000 --in-flight 1000 --cluster redis://127.0.0.1:7000
 //! ```
 
 // A load generator that cannot continue prints the reason and ends.
@@ -21,7 +35,9 @@ mod audience;
 mod burst;
 mod client;
 mod flood;
+mod idle;
 mod latency;
+mod meter;
 mod opening;
 mod readers;
 mod replica;
@@ -32,6 +48,7 @@ use shared::rt::time::Duration;
 use shared::testing::long_text;
 
 use client::{Protocol, Target};
+use meter::{Meter, STORED_AFTER};
 
 /// Time without clients before a long document is opened. The service must run with a shorter
 /// `--idle-after`.
@@ -41,13 +58,18 @@ const CLOSED_FOR: Duration = Duration::from_secs(3);
 struct Flags {
     target: Target,
     cluster: Option<String>,
+    meter: Meter,
+    documents: usize,
     clients: usize,
+    typists: usize,
     seconds: u64,
     per_second: u32,
     flood: usize,
     burst: usize,
     in_flight: usize,
     readers: usize,
+    idle: usize,
+    text: Vec<u8>,
     open: Vec<u8>,
     times: usize,
 }
@@ -57,17 +79,32 @@ fn main() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     let result = runtime.block_on(async {
         let target = &flags.target;
+        let (targets, time) = (target.several(flags.documents), Duration::from_secs(flags.seconds));
         if flags.flood > 0 {
             let cluster = flags.cluster.as_deref().expect("--flood needs --cluster redis://host:port");
             flood::run(target, cluster, flags.flood, flags.in_flight).await
         } else if flags.burst > 0 {
-            burst::run(target, flags.burst, flags.in_flight).await
+            burst::run(target, flags.burst, flags.in_flight, &flags.meter).await
         } else if !flags.open.is_empty() {
             opening::run(target, &flags.open, flags.times, CLOSED_FOR).await
+        } else if flags.idle > 0 {
+            idle::run(&targets, flags.idle, time, &flags.meter).await
         } else {
-            let time = Duration::from_secs(flags.seconds);
+            let mut plan = typing::Plan {
+                clients: flags.clients,
+                typists: flags.typists,
+                time,
+                per_second: flags.per_second,
+                pause: Duration::ZERO,
+            };
+            if !flags.text.is_empty() {
+                plan.pause = STORED_AFTER;
+                for target in &targets {
+                    opening::upload(target, &flags.text).await;
+                }
+            }
             let readers = readers::start(target, flags.readers);
-            let mut result = typing::run(target, flags.clients, time, flags.per_second).await;
+            let mut result = typing::run(&targets, &plan, &flags.meter).await;
             result["reads"] = readers.stop().into();
             result
         }
@@ -83,13 +120,18 @@ fn flags() -> Flags {
             document: format!("load-{:x}", random_u64()),
         },
         cluster: None,
+        meter: Meter::default(),
+        documents: 1,
         clients: 50,
+        typists: usize::MAX,
         seconds: 10,
         per_second: 8,
         flood: 0,
         burst: 0,
         in_flight: 100,
         readers: 0,
+        idle: 0,
+        text: Vec::new(),
         open: Vec::new(),
         times: 5,
     };
@@ -109,22 +151,29 @@ fn flags() -> Flags {
             "--cluster" => flags.cluster = Some(value),
             "--document" => flags.target.document = value,
             "--clients" => flags.clients = number() as usize,
+            "--pid" => flags.meter.watch(number() as u32),
+            "--documents" => flags.documents = number() as usize,
+            "--typists" => flags.typists = number() as usize,
+            "--idle" => flags.idle = number() as usize,
             "--seconds" => flags.seconds = number(),
             "--per-second" => flags.per_second = number() as u32,
             "--flood" => flags.flood = number() as usize,
             "--burst" => flags.burst = number() as usize,
             "--in-flight" => flags.in_flight = number() as usize,
             "--readers" => flags.readers = number() as usize,
-            // A number of edits, or a file with a Yjs update.
-            "--open" => {
-                flags.open = match value.parse() {
-                    Ok(edits) => long_text::typed(edits).into(),
-                    Err(_) => std::fs::read(&value).unwrap_or_else(|error| panic!("{value}: {error}")),
-                }
-            }
+            "--open" => flags.open = long_text(&value),
+            "--text" => flags.text = long_text(&value),
             "--times" => flags.times = number() as usize,
             _ => panic!("unknown option {name}"),
         }
     }
     flags
+}
+
+/// Makes a text of a number of edits, or reads a file with a Yjs update.
+fn long_text(source: &str) -> Vec<u8> {
+    match source.parse() {
+        Ok(edits) => long_text::typed(edits).into(),
+        Err(_) => std::fs::read(source).unwrap_or_else(|error| panic!("{source}: {error}")),
+    }
 }

@@ -6,21 +6,25 @@ use shared::rt::time::{Duration, Instant, sleep};
 use super::client::Target;
 use super::replica::Replica;
 
-/// Writes this text. Then opens it `times` times, each time after a pause in which it has no clients.
-/// Measures the time from connecting until the client has received the whole text.
-pub(crate) async fn run(target: &Target, typed: &[u8], times: usize, pause: Duration) -> Value {
+/// Writes this text, and waits until the server has it. Returns its letters.
+pub(crate) async fn upload(target: &Target, typed: &[u8]) -> String {
     let text = Replica::of([typed]).text();
-    let (mut sender, receiver, _) = target.open().await;
+    let (mut sender, _receiver, _) = target.open().await;
     sender.edit(typed).await;
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
         let (_, _, document) = target.open().await;
         if Replica::of(document).text() == text {
-            break;
+            return text;
         }
         assert!(Instant::now() < deadline, "the server does not have the text");
     }
-    drop((sender, receiver));
+}
+
+/// Writes this text. Then opens it `times` times, each time after a pause in which it has no clients.
+/// Measures the time from connecting until the client has received the whole text.
+pub(crate) async fn run(target: &Target, typed: &[u8], times: usize, pause: Duration) -> Value {
+    let text = upload(target, typed).await;
     let (mut took_ms, mut bytes) = (Vec::new(), 0);
     for _ in 0..times {
         sleep(pause).await;

@@ -30,10 +30,11 @@ pub(crate) struct Arrival {
 }
 
 impl Replica {
-    /// Makes the replica of a client that received these updates.
+    /// Makes the replica of a client that received these updates. They are no [news](Self::news).
     pub(crate) fn of(updates: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Replica {
         let mut replica = Replica::default();
         updates.into_iter().for_each(|update| replica.receive(update.as_ref()));
+        replica.known = replica.ends.len();
         replica
     }
 
@@ -69,15 +70,22 @@ impl Replica {
         starts.zip(&self.ends).map(|(start, (end, at))| (&self.bytes[start..*end], *at))
     }
 
-    /// Merges all updates, and returns the text.
-    pub(crate) fn text(&self) -> String {
+    /// Merges all updates into a new document.
+    pub(crate) fn doc(&self) -> Doc {
         let doc = Doc::new();
-        let content = doc.get_or_insert_text("content");
         let mut transaction = doc.transact_mut();
         for (update, _) in self.updates() {
             let update = Update::decode_v1(update).expect("a valid update");
             transaction.apply_update(update).expect("an update that fits");
         }
-        content.get_string(&transaction)
+        drop(transaction);
+        doc
+    }
+
+    /// Merges all updates, and returns the text.
+    pub(crate) fn text(&self) -> String {
+        let doc = self.doc();
+        let content = doc.get_or_insert_text("content");
+        content.get_string(&doc.transact())
     }
 }

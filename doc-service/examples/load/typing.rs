@@ -1,13 +1,15 @@
-//! Typists: bursts of letters and a few corrections, each typist in a separate line.
+//! Typists: bursts of letters and a few corrections, each typist in a separate line at the end of the text.
 
+use futures_util::future::{join_all, try_join_all};
 use serde_json::{Value, json};
 use shared::rt::rng::{Rng, random_u64};
-use shared::rt::time::{Duration, Instant, sleep_until};
+use shared::rt::time::{Duration, Instant, sleep, sleep_until};
 use yrs::{Doc, Text, Transact};
 
 use super::audience::Audience;
 use super::client::{Sender, Target};
 use super::latency::Sent;
+use super::meter::Meter;
 
 /// Work of one typist.
 struct Typed {
@@ -19,41 +21,68 @@ struct Typed {
     _sender: Sender,
 }
 
-/// Lets `clients` typists type for `time`, and measures the latency of their letters to everybody. Afterwards
-/// all clients must have the same document.
-pub(crate) async fn run(target: &Target, clients: usize, time: Duration, per_second: u32) -> Value {
-    let (mut audience, senders) = Audience::open(target, clients).await;
-    let end = Instant::now() + time;
-    let typists: Vec<_> = senders
-        .into_iter()
-        .map(|sender| {
-            let doc = Doc::new();
+/// The people in each document, and their work.
+pub(crate) struct Plan {
+    pub(crate) clients: usize,
+    /// Number of clients that type. The others only read.
+    pub(crate) typists: usize,
+    pub(crate) time: Duration,
+    /// Keystrokes of each typist in a second.
+    pub(crate) per_second: u32,
+    /// Time between the opening and the first keystroke, in which the server ends its earlier work.
+    pub(crate) pause: Duration,
+}
+
+/// Lets people type in all documents at once. Measures the server's processor time from the first keystroke
+/// until all is stored, and the latency of the letters of the first document. Afterwards all clients of a
+/// document must have the same text.
+pub(crate) async fn run(targets: &[Target], plan: &Plan, meter: &Meter) -> Value {
+    let mut rooms = Vec::new();
+    for target in targets {
+        let (audience, mut senders) = Audience::open(target, plan.clients).await;
+        senders.truncate(plan.typists);
+        let authors: Vec<_> = senders.into_iter().map(|sender| (sender, audience.doc())).collect();
+        rooms.push((audience, authors));
+    }
+    sleep(plan.pause).await;
+    eprintln!("load: the typing begins");
+    let (end, before) = (Instant::now() + plan.time, meter.cpu_ms());
+    let per_second = plan.per_second;
+    let rooms = rooms.into_iter().map(|(mut audience, authors)| async move {
+        let typists = authors.into_iter().map(|(sender, doc)| {
             let sent = audience.latencies.author(doc.client_id().get());
             tokio::spawn(typist(sender, doc, sent, end, per_second))
-        })
-        .collect();
-    let mut typed = Vec::new();
-    for typist in typists {
-        typed.push(typist.await.expect("a typist"));
+        });
+        let typed = try_join_all(typists).await.expect("a typist");
+        (audience, typed)
+    });
+    let mut rooms = join_all(rooms).await;
+    for (audience, typed) in &mut rooms {
+        audience.wait_for(typed.iter().map(|typed| typed.letters).sum()).await;
     }
-    let all = |number: fn(&Typed) -> usize| typed.iter().map(number).sum::<usize>();
-    let keystrokes = all(|typed| typed.keystrokes);
-    audience.wait_for(all(|typed| typed.letters)).await;
-    let latencies = audience.latencies.summary();
-    audience.check_all_have(all(|typed| typed.left)).await;
+    let cpu_ms = meter.cpu_ms_until_stored(before).await;
+    let latencies = rooms[0].0.latencies.summary();
+    let keystrokes: usize = rooms.iter().flat_map(|(_, typed)| typed).map(|typed| typed.keystrokes).sum();
+    for (audience, typed) in rooms {
+        audience.check_all_have(typed.iter().map(|typed| typed.left).sum()).await;
+    }
     json!({
-        "clients": clients,
-        "seconds": time.as_secs(),
+        "documents": targets.len(),
+        "clients": plan.clients,
+        "seconds": plan.time.as_secs(),
         "keystrokes": keystrokes,
-        "keystrokes_per_second": keystrokes as f64 / time.as_secs_f64(),
-        "deliveries": keystrokes * clients,
+        "keystrokes_per_second": keystrokes as f64 / plan.time.as_secs_f64(),
+        "deliveries": keystrokes * plan.clients,
         "latency_ms": latencies,
+        "cpu_ms": cpu_ms,
+        "cpu_ms_per_keystroke": cpu_ms.map(|ms| ms / keystrokes as f64),
     })
 }
 
 async fn typist(mut sender: Sender, doc: Doc, sent: Sent, end: Instant, per_second: u32) -> Typed {
     let mut rng = Rng::from_seed(random_u64());
     let text = doc.get_or_insert_text("content");
+    let start = text.len(&doc.transact());
     let pause_us = 1_000_000 / u64::from(per_second.max(1));
     let (mut keystrokes, mut letters, mut left) = (0, 0, 0);
     let mut next = Instant::now() + Duration::from_micros(rng.below(pause_us));
@@ -65,10 +94,10 @@ async fn typist(mut sender: Sender, doc: Doc, sent: Sent, end: Instant, per_seco
             let mut transaction = doc.transact_mut();
             if left > 0 && !is_last && rng.below(10) == 0 {
                 left -= 1;
-                text.remove_range(&mut transaction, left as u32, 1);
+                text.remove_range(&mut transaction, start + left as u32, 1);
             } else {
                 let letter = char::from(b'a' + rng.below(26) as u8);
-                text.insert(&mut transaction, left as u32, letter.encode_utf8(&mut [0; 4]));
+                text.insert(&mut transaction, start + left as u32, letter.encode_utf8(&mut [0; 4]));
                 (letters, left) = (letters + 1, left + 1);
                 sent.lock().push(Instant::now());
             }

@@ -76,7 +76,11 @@ impl Server {
 
     /// CPU time used so far, user and system, seconds.
     pub(super) fn cpu_seconds(&self) -> f64 {
-        cpu_seconds(self.child.id())
+        let stat = fs::read_to_string(format!("/proc/{}/stat", self.child.id())).unwrap_or_default();
+        // The values are fields 14 and 15 (proc(5)). The name in field 2 may have spaces.
+        let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+        let ticks: f64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
+        ticks / rustix::param::clock_ticks_per_second() as f64
     }
 
     /// Resident memory, bytes.
@@ -117,15 +121,6 @@ impl Drop for Server {
         let _ = self.child.wait();
         let _ = fs::remove_dir_all(&self.folder);
     }
-}
-
-/// CPU time that a process has used so far, user and system, seconds.
-pub(super) fn cpu_seconds(pid: u32) -> f64 {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The values are fields 14 and 15 (proc(5)). The name in field 2 may have spaces.
-    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-    let ticks: f64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
-    ticks / rustix::param::clock_ticks_per_second() as f64
 }
 
 /// A free port on 127.0.0.1.
