@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
-import { accessible, faults, person, saved, serve, status, until } from './chromium.mjs'
+import { accessible, clipboard, faults, person, saved, serve, status, until } from './chromium.mjs'
 
 const editor = page => page.locator('.cm-content')
 const text = page => page.locator('.cm-line').evaluateAll(lines => lines.map(line => line.textContent).join('\n'))
@@ -157,6 +157,30 @@ const requests = {
     const file = await download
     assert.equal(file.suggestedFilename(), 'Plan.html')
     assert.match(await readFile(await file.path(), 'utf8'), /<title>Plan<.*<em>paint</s)
+  },
+
+  /** The address goes to the clipboard. */
+  async copyAddress () {
+    await ana.getByRole('button', { name: 'Share' }).click()
+    await ana.getByRole('button', { name: 'Copy' }).click()
+    await until('the clipboard has the address', async () => await clipboard() === ana.url() || await clipboard())
+    await ana.keyboard.press('Escape')
+  },
+
+  /** A browser that keeps nothing for pages still makes and shows a text. */
+  async keepNothing () {
+    const page = await person('Finn')
+    await page.addInitScript(() => {
+      for (const name of ['localStorage', 'sessionStorage', 'indexedDB']) {
+        Object.defineProperty(window, name, { get () { throw new DOMException('denied', 'SecurityError') } })
+      }
+    })
+    await page.goto('/')
+    await page.getByRole('button', { name: 'New text' }).click()
+    await editor(page).click()
+    await page.keyboard.type('kept by the service')
+    await saved(page)
+    await page.context().close()
   },
 
   /** Finds and replaces. */

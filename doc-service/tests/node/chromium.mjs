@@ -1,5 +1,7 @@
 // Chromium for tests: pages of people, and requests of the test. The test writes one JSON request per line to
 // stdin, and reads one JSON answer per line.
+//
+// People reach the service as colleagues do: by a name, over plain http, and on a line that takes time.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync } from 'node:fs'
@@ -8,8 +10,10 @@ import { delimiter, join } from 'node:path'
 import readline from 'node:readline'
 import axe from 'axe-core'
 import { chromium } from 'playwright-core'
+import { Line, NAME } from './line.mjs'
 
-const origin = `http://${process.argv[2]}`
+/** The line of all pages. */
+export const line = await Line.to(process.argv[2])
 
 /** The browser may be Debian's or that of another system. */
 const program = (process.env.PATH ?? '').split(delimiter)
@@ -19,7 +23,10 @@ assert(program, 'chromium is installed (apt-get install chromium, or cargo xtask
 
 const browser = await chromium.launch({
   executablePath: program,
-  args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync']
+  args: [
+    '--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync',
+    '--no-proxy-server', `--host-resolver-rules=MAP ${NAME} 127.0.0.1:${line.port}`
+  ]
 })
 
 /** What no page may do: load something from elsewhere, break its own policy, or fail. */
@@ -27,16 +34,17 @@ export const faults = []
 
 /** Opens a page for a person with this name. */
 export async function person (name, options = {}) {
-  const context = await browser.newContext({ locale: 'en-GB', baseURL: origin, ...options })
+  const context = await browser.newContext({ locale: 'en-GB', baseURL: `http://${NAME}:8080`, ...options })
   context.setDefaultTimeout(15_000)
   await context.addInitScript(name => {
     if (location.protocol === 'about:') return
+    if (isSecureContext) throw new Error('the page is tested in a secure context')
     if (localStorage.getItem('rustidocs.name') === null) localStorage.setItem('rustidocs.name', name)
     document.addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI }) =>
       console.error(`policy: ${violatedDirective} ${blockedURI}`))
   }, name)
   context.on('request', request => {
-    if (!request.url().startsWith(origin) && !/^(blob|data):/.test(request.url())) faults.push(`a request to ${request.url()}`)
+    if (new URL(request.url()).hostname !== NAME && !/^(blob|data):/.test(request.url())) faults.push(`a request to ${request.url()}`)
   })
   context.on('console', message => {
     if (/polic/i.test(message.text())) faults.push(message.text())
@@ -44,6 +52,21 @@ export async function person (name, options = {}) {
   context.on('weberror', error => faults.push(String(error.error())))
   return await context.newPage()
 }
+
+let otherProgram
+
+/** Runs a function in another program of the desktop: a page that may use `navigator.clipboard`. */
+export async function withClipboard (work, argument) {
+  if (otherProgram === undefined) {
+    otherProgram = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
+    await otherProgram.route('**', route => route.fulfill({ contentType: 'text/html', body: '' }))
+    await otherProgram.goto('http://localhost/')
+  }
+  return await otherProgram.evaluate(work, argument)
+}
+
+/** Returns the text on the clipboard. */
+export const clipboard = () => withClipboard(() => navigator.clipboard.readText())
 
 /** Fails if people with assistive technologies would meet a serious barrier on this page. */
 export async function accessible (page) {
@@ -85,8 +108,8 @@ async function pictures () {
 
 /** Carries out the requests of the test until it ends. */
 export async function serve (requests) {
-  for await (const line of readline.createInterface({ input: process.stdin })) {
-    const request = JSON.parse(line)
+  for await (const text of readline.createInterface({ input: process.stdin })) {
+    const request = JSON.parse(text)
     let answer
     try {
       answer = { ok: await requests[request.op](request) ?? null }

@@ -4,13 +4,12 @@
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
-import { accessible, faults, person, saved, serve, status, until } from './chromium.mjs'
+import { accessible, clipboard, faults, person, saved, serve, status, until, withClipboard } from './chromium.mjs'
 
 const ADDRESS = '/d/budget'
 
-const permissions = ['clipboard-read', 'clipboard-write']
-const ana = await person('Ana', { permissions })
-const ben = await person('Ben', { permissions })
+const ana = await person('Ana')
+const ben = await person('Ben')
 
 const bothShow = (name, text) => Promise.all([ana, ben].map(page => shows(page, name, text)))
 
@@ -69,7 +68,7 @@ const requests = {
 
   /** Cells come from LibreOffice with their exact values, and go out as text and as a table. */
   async pasteAndCopy () {
-    await ana.evaluate(async () => {
+    await withClipboard(async () => {
       const html = '<table><tr><td sdval="1234.5" sdnum="1033;0;#,##0.00">1,234.50</td><td>paint</td></tr></table>'
       const blob = (text, type) => new Blob([text], { type })
       await navigator.clipboard.write([new ClipboardItem({
@@ -81,14 +80,23 @@ const requests = {
     await bothShow('D1', '1,234.50')
     await bothShow('E1', 'paint')
     // All pages have one clipboard, and it has this text already.
-    await ben.evaluate(() => navigator.clipboard.writeText('nothing copied'))
+    await withClipboard(() => navigator.clipboard.writeText('nothing copied'))
     await goTo(ben, 'D1')
     await ben.keyboard.press('Shift+ArrowRight')
     await ben.keyboard.press('Control+c')
     await until('the clipboard has the cells', async () => {
-      const text = await ben.evaluate(() => navigator.clipboard.readText())
+      const text = await clipboard()
       return text === '1,234.50\tpaint' || text
     })
+    // The menu does the same, though the page may not read the clipboard.
+    await cell(ana, 'B1').click({ button: 'right' })
+    await ana.getByRole('menuitem', { name: 'Copy' }).click()
+    await until('the clipboard has the cell', async () => await clipboard() === '84')
+    await withClipboard(() => navigator.clipboard.writeText('by menu'))
+    await cell(ana, 'E2').click({ button: 'right' })
+    await ana.getByRole('menuitem', { name: 'Paste' }).click()
+    await ana.getByRole('textbox', { name: 'Paste into this field' }).press('Control+v')
+    await bothShow('E2', 'by menu')
   },
 
   /** The status line sums up the selection. A search selects what it finds. */

@@ -31,11 +31,13 @@ fn people_write_together_in_the_browser() {
 
     ask("preview", json!({}));
     ask("takeAway", json!({}));
+    ask("copyAddress", json!({}));
     let replaced = ask("replace", json!({ "words": "paint", "by": "colour" }));
     assert!(replaced.as_str().unwrap().contains("Buy *colour*"), "{replaced}");
     let bytes = ask("firstLoad", json!({ "document": id })).as_u64().unwrap();
     assert!(bytes <= FIRST_LOAD_BYTES_MAX, "the first visit transfers {bytes} bytes");
     ask("renameAndDelete", json!({}));
+    ask("keepNothing", json!({}));
     ask("spanish", json!({}));
     assert_eq!(ask("faults", json!({})), json!([]));
 }

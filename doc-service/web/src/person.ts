@@ -1,5 +1,6 @@
 // The person at this page, and others: name and colour, as in the desktop window.
 
+import { keep, recall } from './storage'
 import { words } from './words'
 
 /** A person as the others see them. */
@@ -17,7 +18,7 @@ export const PALETTE = [
 /** Longest name that is shown, characters. */
 export const NAME_CHARS_MAX = 64
 
-const STORE = 'rustidocs.name'
+const STORE = 'name'
 
 /** Makes a person with a name that can be shown. Without a valid colour, the colour depends on the name. */
 export function person (name: unknown, color?: unknown): Person {
@@ -36,10 +37,7 @@ export function initials ({ name }: Person): string {
 
 /** Returns the name that this person chose, or one that tells guests apart. */
 export function ownName (): string {
-  let name: string | null = null
-  try {
-    name = localStorage.getItem(STORE)
-  } catch {}
+  let name = recall(STORE)
   if (name === null) {
     name = words.guest(10 + crypto.getRandomValues(new Uint8Array(1))[0]! % 90)
     keepOwnName(name)
@@ -49,11 +47,7 @@ export function ownName (): string {
 
 /** Keeps the name for later visits. */
 export function keepOwnName (name: string): void {
-  try {
-    localStorage.setItem(STORE, name)
-  } catch {
-    // It is used until this tab is closed.
-  }
+  keep(STORE, name)
 }
 
 /** The colour of a name (FNV-1a, 64 bits), the same in every window and page. */

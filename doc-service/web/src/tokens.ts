@@ -4,8 +4,9 @@
 // visits: see `access.ts`. A token of a document is stronger than the one of the workspace.
 
 import { documentAt } from './address'
+import { keep, recall, type Place } from './storage'
 
-const STORE = 'rustidocs.tokens'
+const STORE = 'tokens'
 
 /** Most tokens that are kept. The oldest go first, and never the one of the workspace. */
 const TOKENS_MAX = 200
@@ -19,25 +20,22 @@ type Tokens = Map<string, string>
 /** Tokens in a storage of the browser. If it keeps nothing, this page has them. */
 class Store {
   tokens: Tokens = new Map()
+  private isKept = true
 
-  constructor (private readonly storage: () => Storage) {
+  constructor (private readonly place: Place) {
     this.tokens = this.read()
   }
 
   change (edit: (tokens: Tokens) => void): void {
     // Another tab may have changed them.
-    this.tokens = this.read()
+    if (this.isKept) this.tokens = this.read()
     edit(this.tokens)
-    try {
-      this.storage().setItem(STORE, JSON.stringify(Object.fromEntries(this.tokens)))
-    } catch {
-      // This page has them.
-    }
+    this.isKept = keep(STORE, JSON.stringify(Object.fromEntries(this.tokens)), this.place)
   }
 
   private read (): Tokens {
     try {
-      const stored = JSON.parse(this.storage().getItem(STORE) ?? '{}') as Record<string, string>
+      const stored = JSON.parse(recall(STORE, this.place) ?? '{}') as Record<string, string>
       return new Map(Object.entries(stored).filter(([, token]) => TOKEN.test(token)))
     } catch {
       return this.tokens
@@ -45,8 +43,8 @@ class Store {
   }
 }
 
-const ofTab = new Store(() => sessionStorage)
-const ofBrowser = new Store(() => localStorage)
+const ofTab = new Store('sessionStorage')
+const ofBrowser = new Store('localStorage')
 
 /** The tokens that the service has accepted for this page. */
 const accepted: Tokens = new Map()

@@ -5,6 +5,7 @@ import { documentPath, pagePath } from '../address'
 import { RequestError, request, type DocumentInfo } from '../api'
 import { session, type Session } from '../session'
 import { openShareDialog } from '../share/dialog'
+import { keep, recall } from '../storage'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -21,7 +22,7 @@ const TITLE_EVERY_MS = 15_000
 const WRITING = '[contenteditable=true], [data-writing]'
 
 /** Set by the list when it has made a document. Its title is the first thing to write. */
-export const NEW = 'rustidocs.new'
+export const NEW = 'new'
 
 /** Shows the document with this id. */
 export async function showDocument (id: string): Promise<void> {
@@ -72,8 +73,8 @@ export async function showDocument (id: string): Promise<void> {
   addEventListener('beforeunload', event => { if (isOnlyHere(status.status)) event.preventDefault() })
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
   kind.open(root, info, me)
-  if (sessionStorage.getItem(NEW) === id) {
-    sessionStorage.removeItem(NEW)
+  if (recall(NEW, 'sessionStorage') === id) {
+    keep(NEW, null, 'sessionStorage')
     choose(title)
   }
 }

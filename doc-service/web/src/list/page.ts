@@ -7,6 +7,7 @@ import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
 import type { Role } from '../session'
+import { HAS_EDITS, keep, recall } from '../storage'
 import { invitedTo } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h, say } from '../ui/dom'
@@ -161,7 +162,7 @@ class List {
   private make (kind: DocumentInfo['kind']): void {
     const title = kind === 'text' ? words.untitledText : words.untitledSheet
     void create(kind, title).then(({ id }) => {
-      sessionStorage.setItem(NEW, id)
+      keep(NEW, id, 'sessionStorage')
       location.assign(pagePath(id))
     }).catch((error: Error) => { openDialog(words.notMade, [h('p', {}, error.message)]) })
   }
@@ -180,7 +181,7 @@ class List {
 
 /** Delivers edits of tabs that were closed too early. Most people have none, and load nothing for it. */
 async function deliverUnsaved (): Promise<void> {
-  if (localStorage.getItem('rustidocs.edits') === null) return
+  if (recall(HAS_EDITS) === null) return
   const { deliverLeftovers } = await import('../text/leftovers')
   await deliverLeftovers()
 }

@@ -1,6 +1,11 @@
 // The clipboard of the desktop. Cells travel as text with tabs and as an HTML table, which LibreOffice, Google
 // Sheets and Excel read and write.
 
+import { openDialog } from '../ui/dialog'
+import { h } from '../ui/dom'
+import { words } from '../words'
+import { shortcut } from './menu'
+
 /** The forms of copied cells. */
 export interface Forms { text: string, html: string }
 
@@ -29,7 +34,7 @@ export async function writeForms (forms: Promise<Forms>): Promise<void> {
   if (!isWritten) throw new Error('the browser does not copy')
 }
 
-/** Reads the clipboard for "Paste" in a menu. `null` if the browser does not allow it. */
+/** Reads the clipboard for "Paste" in a menu. `null` if the person cancels. */
 export async function readForms (): Promise<{ text: string, html?: string } | null> {
   try {
     const [item] = await navigator.clipboard.read()
@@ -39,8 +44,25 @@ export async function readForms (): Promise<{ text: string, html?: string } | nu
     const [text, html] = await Promise.all([form('text/plain'), form('text/html')])
     return html === undefined ? { text: text ?? '' } : { text: text ?? '', html }
   } catch {
-    return null
+    return await askToPaste()
   }
+}
+
+/** Lets the person paste into a field. That works over plain http too, and on a phone, which has no keys for it. */
+async function askToPaste (): Promise<Forms | null> {
+  return await new Promise(resolve => {
+    let forms: Forms | null = null
+    const onpaste = (event: ClipboardEvent): void => {
+      event.preventDefault()
+      forms = { text: event.clipboardData?.getData('text/plain') ?? '', html: event.clipboardData?.getData('text/html') ?? '' }
+      dialog.close()
+    }
+    const field = h('input', { type: 'text', autocomplete: 'off', autofocus: true, onpaste })
+    const dialog = openDialog(words.grid.paste, [
+      h('label', { class: 'field' }, words.grid.pasteHere, field), h('p', { class: 'hint' }, words.grid.pasteHint(shortcut('V')))
+    ])
+    dialog.addEventListener('close', () => resolve(forms))
+  })
 }
 
 /** Windows ends lines with two characters. The service compares texts with those that it gave out. */

@@ -472,8 +472,7 @@ export class SheetPage {
   private items (): MenuItem[] {
     const paste = async (): Promise<void> => {
       const forms = await readForms()
-      if (forms === null) this.say(words.grid.pasteHint(shortcut('V')))
-      else this.paste(forms.text, forms.html)
+      if (forms !== null) this.paste(forms.text, forms.html)
     }
     const items = menuOf(this.model, this.canWrite, {
       copy: cut => this.copy(cut),

@@ -2,12 +2,10 @@
 // the tab, and are merged when the document is opened again.
 
 import { mergeUpdates } from 'yjs'
+import { randomId } from '../random'
+import { HAS_EDITS, STORAGE_NAME, keep } from '../storage'
 
-const DATABASE = 'rustidocs'
 const STORE = 'edits'
-
-/** Set in `localStorage` while there may be edits, so that the list need not look for them. */
-export const HAS_EDITS = 'rustidocs.edits'
 
 /** Time before an edit is written while the connection stands. Most edits are saved sooner. */
 const WRITE_WAIT_MS = 300
@@ -33,7 +31,7 @@ export interface Leftovers {
 export class Journal {
   private edits: Edit[] = []
   private timer: ReturnType<typeof setTimeout> | undefined
-  private readonly tab = crypto.randomUUID()
+  private readonly tab = randomId()
 
   /** `failed` is called when the browser refuses to keep edits. */
   constructor (private readonly document: string, private readonly failed: () => void) {}
@@ -61,7 +59,7 @@ export class Journal {
     const edits = this.edits.filter(edit => !edit.written)
     if (edits.length === 0) return
     edits.forEach(edit => { edit.written = true })
-    try { localStorage.setItem(HAS_EDITS, 'yes') } catch {}
+    keep(HAS_EDITS, 'yes')
     void change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.failed)
   }
 
@@ -106,7 +104,7 @@ let database: Promise<IDBDatabase> | undefined
 
 function open (): Promise<IDBDatabase> {
   database ??= new Promise((resolve, reject) => {
-    const request = indexedDB.open(DATABASE, 1)
+    const request = indexedDB.open(STORAGE_NAME, 1)
     request.onupgradeneeded = () => request.result.createObjectStore(STORE)
     request.onsuccess = () => resolve(request.result)
     request.onerror = () => reject(request.error)

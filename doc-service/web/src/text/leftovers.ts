@@ -3,7 +3,8 @@
 
 import { access } from '../access'
 import { session, type Status } from '../session'
-import { HAS_EDITS, documentsWithLeftovers } from './journal'
+import { HAS_EDITS, keep } from '../storage'
+import { documentsWithLeftovers } from './journal'
 import { Link } from './link'
 
 /** Most documents in one go. The next visit delivers the rest. */
@@ -21,7 +22,7 @@ export async function deliverLeftovers (): Promise<void> {
       // The journal keeps them.
     }
   }
-  if ((await documentsWithLeftovers()).length === 0) localStorage.removeItem(HAS_EDITS)
+  if ((await documentsWithLeftovers()).length === 0) keep(HAS_EDITS, null)
 }
 
 async function deliver (document: string): Promise<void> {

@@ -61,17 +61,13 @@ export function askForText (
 export function copyField (label: string, address: string): HTMLElement {
   const input = h('input', { type: 'text', readonly: true, value: address, 'aria-label': label, onfocus: () => input.select() })
   const copied = h('span', { role: 'status', class: 'unseen' })
-  const button = h('button', {
-    type: 'button',
-    onclick: () => {
-      // Without a secure connection, browsers have no clipboard for pages.
-      input.select()
-      const done = navigator.clipboard?.writeText(address) ?? Promise.resolve(document.execCommand('copy'))
-      void Promise.resolve(done).then(() => {
-        fill(button, icon('copy'), words.copied)
-        say(copied, words.copied)
-      }).catch(() => input.select())
-    }
-  }, icon('copy'), words.copy)
+  const copy = (): void => {
+    input.select()
+    // `navigator.clipboard` is missing where people reach the service by plain http.
+    if (!document.execCommand('copy')) return
+    fill(button, icon('copy'), words.copied)
+    say(copied, words.copied)
+  }
+  const button = h('button', { type: 'button', onclick: copy }, icon('copy'), words.copy)
   return h('div', { class: 'copy-field' }, input, button, copied)
 }

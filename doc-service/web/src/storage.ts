@@ -1,0 +1,30 @@
+// What the browser keeps for the page. A browser may refuse to keep anything, and even to show its storage.
+
+/** `localStorage` is for all later visits, `sessionStorage` for this tab. */
+export type Place = 'localStorage' | 'sessionStorage'
+
+/** The name of the page's database, and the beginning of its other names. */
+export const STORAGE_NAME = 'rustidocs'
+
+/** Set while the database may have edits, so that the list need not look for them. */
+export const HAS_EDITS = 'edits'
+
+/** Returns what is kept under a name, or `null`. */
+export function recall (name: string, place: Place = 'localStorage'): string | null {
+  try {
+    return window[place].getItem(`${STORAGE_NAME}.${name}`)
+  } catch {
+    return null
+  }
+}
+
+/** Keeps a value, or forgets it for `null`. Returns false if the browser refuses. */
+export function keep (name: string, value: string | null, place: Place = 'localStorage'): boolean {
+  try {
+    if (value === null) window[place].removeItem(`${STORAGE_NAME}.${name}`)
+    else window[place].setItem(`${STORAGE_NAME}.${name}`, value)
+    return true
+  } catch {
+    return false
+  }
+}
