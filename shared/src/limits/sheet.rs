@@ -187,6 +187,9 @@ pub const CALCULATION_MEMORY_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
 /// Longest time for one calculation of a workbook, seconds. 100,000 formulas take 31 ms.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
+/// Longest time for which an action waits for values, seconds: the running calculation, and the next one.
+pub const VALUES_WAIT_SECONDS_MAX: u64 = 2 * CALCULATION_SECONDS_MAX;
+
 /// Most sheets that the document service computes at the same time. Others wait.
 pub const CALCULATIONS_MAX: usize = 4;
 

@@ -146,6 +146,16 @@ impl Calculator {
         self.shared.latest.lock().values.clone()
     }
 
+    /// Returns the number of the latest change that the calculator got.
+    pub fn generation(&self) -> u64 {
+        self.handed
+    }
+
+    /// Returns true if the latest values include the change with this [number](Calculator::generation).
+    pub fn has_computed(&self, generation: u64) -> bool {
+        self.shared.latest.lock().generation >= generation
+    }
+
     /// Waits until all changes are computed, up to the given time. Returns `None` if it takes longer.
     pub fn wait(&self, at_most: Duration) -> Option<Arc<Values>> {
         let mut latest = self.shared.latest.lock();

@@ -1,25 +1,30 @@
 //! Exports sheets with computed values as CSV and JSON for other programs. Numbers have all their digits, and
 //! dates follow ISO 8601.
 
-use super::value::Values;
+use super::value::{Value, Values};
 use crate::document::sheet::csv::TooSparse;
 use crate::document::sheet::plain::Origin;
 use crate::document::sheet::{Cell, CellKey, Sheet, Workbook, csv, json};
 use crate::limits::CSV_SEPARATOR_BYTES_MAX;
 
-/// Returns one sheet as CSV, with the values of its cells.
-pub fn to_csv(sheet: &Sheet, values: &Values) -> Result<String, TooSparse> {
-    write_csv(sheet, values, &mut { CSV_SEPARATOR_BYTES_MAX })
+/// Returns one sheet as CSV, with the values of its cells and this sign between them.
+pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, TooSparse> {
+    write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }
 
-fn write_csv(sheet: &Sheet, values: &Values, room: &mut usize) -> Result<String, TooSparse> {
+fn write_csv(sheet: &Sheet, values: &Values, separator: char, room: &mut usize) -> Result<String, TooSparse> {
     let value = |key: CellKey| {
         let origin =
             if let Some(Cell::Number(_)) = sheet.cell(key) { Origin::Given } else { Origin::Computed };
-        values.of(sheet, key).to_text(sheet.shown_format(key).as_deref(), origin)
+        match values.of(sheet, key) {
+            Value::Text(text) => csv::escaped(text),
+            other => other.to_text(sheet.shown_format(key).as_deref(), origin),
+        }
     };
     let filled: Vec<CellKey> = values.cells(sheet.id()).collect();
-    csv::write(sheet, &filled, room, |row, col| sheet.key_at(row, col).map_or_else(String::new, value))
+    csv::write(sheet, &filled, separator, room, |row, col| {
+        sheet.key_at(row, col).map_or_else(String::new, value)
+    })
 }
 
 /// Returns all sheets as CSV. This is the readable snapshot of a document. A single sheet is plain CSV. Of
@@ -29,12 +34,17 @@ fn write_csv(sheet: &Sheet, values: &Values, room: &mut usize) -> Result<String,
 pub fn workbook_to_csv(workbook: &Workbook, values: &Values) -> String {
     let mut room = CSV_SEPARATOR_BYTES_MAX;
     let mut csv = |sheet: &Sheet| {
-        write_csv(sheet, values, &mut room).unwrap_or_else(|why| format!("# This sheet is left out: {why}\n"))
+        write_csv(sheet, values, ',', &mut room)
+            .unwrap_or_else(|why| format!("# This sheet is left out: {why}\n"))
     };
     match workbook.sheets() {
         [sheet] => csv(sheet),
         sheets => {
-            let named = sheets.iter().map(|sheet| format!("# {}\n{}", sheet.name(), csv(sheet)));
+            let named = sheets.iter().map(|sheet| {
+                let mut heading = String::new();
+                csv::push_field(&mut heading, &format!("# {}", sheet.name()), ',');
+                format!("{heading}\n{}", csv(sheet))
+            });
             named.collect::<Vec<_>>().join("\n")
         }
     }

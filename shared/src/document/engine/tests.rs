@@ -267,7 +267,7 @@ fn cells_far_apart_do_not_make_an_endless_csv_and_it_says_so() {
     let last = |row| far.key_at(row, SHEET_COLS_MAX - 1).unwrap();
     let filled: Vec<CellKey> = (0..1000).map(last).collect();
     assert_eq!(
-        csv::write(&far, &filled, &mut { CSV_SEPARATOR_BYTES_MAX }, |_, _| String::new()),
+        csv::write(&far, &filled, ',', &mut { CSV_SEPARATOR_BYTES_MAX }, |_, _| String::new()),
         Err(TooSparse)
     );
 }

@@ -7,7 +7,7 @@ use super::{FileError, Format, Imported, Losses, Options, process};
 use crate::document::SheetDocument;
 use crate::document::engine::{Calculator, Values};
 use crate::document::sheet::Workbook;
-use crate::limits::CALCULATION_SECONDS_MAX;
+use crate::limits::VALUES_WAIT_SECONDS_MAX;
 
 /// Client id of the document between both files. Nobody else gets this document.
 const CLIENT: u64 = 1;
@@ -34,5 +34,5 @@ pub fn convert(
 pub fn values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
     let mut calculator = Calculator::spawn(|| {}).map_err(|_| FileError::Limit)?;
     calculator.load(workbook);
-    calculator.wait(Duration::from_secs(2 * CALCULATION_SECONDS_MAX)).ok_or(FileError::Limit)
+    calculator.wait(Duration::from_secs(VALUES_WAIT_SECONDS_MAX)).ok_or(FileError::Limit)
 }

@@ -33,19 +33,18 @@ pub fn export(
     let (bytes, losses) = match format {
         Format::Ods => return Err(FileError::OnlyRead),
         Format::Xlsx => xlsx::write(workbook, values, arrays(workbook, values)?)?,
-        Format::Csv => {
-            let (csv, losses) = csv(workbook, values, sheet)?;
-            (csv.into_bytes(), losses)
-        }
-        Format::Tsv => {
-            let (csv, losses) = csv(workbook, values, sheet)?;
-            (with_tabs(&csv)?, losses)
-        }
+        Format::Csv => csv(workbook, values, sheet, ',')?,
+        Format::Tsv => csv(workbook, values, sheet, '\t')?,
     };
     Ok(Exported { bytes, losses })
 }
 
-fn csv(workbook: &Workbook, values: &Values, name: Option<&str>) -> Result<(String, Losses), FileError> {
+fn csv(
+    workbook: &Workbook,
+    values: &Values,
+    name: Option<&str>,
+    separator: char,
+) -> Result<(Vec<u8>, Losses), FileError> {
     let mut losses = Losses::default();
     let sheet = match name {
         Some(name) => workbook.sheet_named(name).ok_or_else(|| FileError::NoSheet(name.to_owned()))?,
@@ -54,18 +53,9 @@ fn csv(workbook: &Workbook, values: &Values, name: Option<&str>) -> Result<(Stri
             workbook.sheets().first().ok_or_else(|| FileError::NoSheet("1".to_owned()))?
         }
     };
-    let csv = to_csv(sheet, values).map_err(|why| FileError::TooLarge(format!("{why}: choose xlsx")))?;
-    Ok((csv, losses))
-}
-
-fn with_tabs(csv: &str) -> Result<Vec<u8>, FileError> {
-    let damaged = |error: csv::Error| FileError::Damaged(error.to_string());
-    let mut reader = csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(csv.as_bytes());
-    let mut writer = csv::WriterBuilder::new().delimiter(b'\t').flexible(true).from_writer(Vec::new());
-    for record in reader.byte_records() {
-        writer.write_byte_record(&record.map_err(damaged)?).map_err(damaged)?;
-    }
-    writer.into_inner().map_err(|error| FileError::Damaged(error.to_string()))
+    let csv =
+        to_csv(sheet, values, separator).map_err(|why| FileError::TooLarge(format!("{why}: choose xlsx")))?;
+    Ok((csv.into_bytes(), losses))
 }
 
 /// Returns the areas of several cells that formulas fill, for each sheet. Only the engine knows them, so it

@@ -171,22 +171,111 @@ fn conditional_formats_and_lists_come_back_from_xlsx() {
     assert_eq!(seen(&through_xlsx(&ours)), seen(&ours));
 }
 
+/// Returns a file whose first sheet has this XML.
+fn with_sheet(xml: &str) -> Vec<u8> {
+    use std::io::{Cursor, Write};
+    let mut ours = SheetDocument::new(7).unwrap();
+    ours.add_sheet(Some("Q1")).unwrap();
+    let mut from = zip::ZipArchive::new(Cursor::new(file(&ours, Format::Xlsx).bytes)).unwrap();
+    let (mut to, name) = (zip::ZipWriter::new(Cursor::new(Vec::new())), "xl/worksheets/sheet1.xml");
+    let sheet = from.index_for_name(name);
+    for at in (0..from.len()).filter(|at| Some(*at) != sheet) {
+        to.raw_copy_file(from.by_index(at).unwrap()).unwrap();
+    }
+    to.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+    write!(to, "<worksheet>{xml}</worksheet>").unwrap();
+    to.finish().unwrap().into_inner()
+}
+
+#[test]
+fn a_shared_formula_is_shifted_from_the_cell_that_holds_its_text() {
+    let text =
+        |cells: &str, index: u8, text: &str| format!("<f t='shared' ref='{cells}' si='{index}'>{text}</f>");
+    let same = |index: u8| format!("<f t='shared' si='{index}'/>");
+    let cells = [
+        ("B1", "<v>1</v>".to_owned(), "1"),
+        ("C1", text("C1:D2", 1, "'Q1'!A1+LOG10($A1)&amp;\"A1\""), "='Q1'!A1+LOG10($A1)&\"A1\""),
+        ("D1", same(1), "='Q1'!B1+LOG10($A1)&\"A1\""),
+        // Its text comes later.
+        ("E1", same(2), "=SUM(A:A,$A$1:A1)"),
+        ("B2", text("B1:B4", 0, "A2*2"), "=A2*2"),
+        ("C2", same(1), "='Q1'!A2+LOG10($A2)&\"A1\""),
+        ("F2", text("E1:F2", 2, "SUM(B:B,$A$1:B2)"), "=SUM(B:B,$A$1:B2)"),
+        ("B3", same(0), "=A3*2"),
+        ("B4", same(0), "=A4*2"),
+        // Its text is missing.
+        ("C4", same(9) + "<v>5</v>", "5"),
+    ];
+    let xml =
+        cells.iter().map(|(name, xml, _)| format!("<row r='{}'><c r='{name}'>{xml}</c></row>", &name[1..]));
+    let (ours, losses) =
+        document(&with_sheet(&format!("<sheetData>{}</sheetData>", xml.collect::<String>())));
+    for (name, _, formula) in cells {
+        assert_eq!(typed(&ours, &ours.workbook().sheets()[0], name), formula, "{name}");
+    }
+    assert_eq!(losses.count(losses::Lost::Formulas), 1);
+}
+
+#[test]
+fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_as_they_were() {
+    use crate::document::engine::export::workbook_to_csv;
+    use crate::document::sheet::Cell;
+    use crate::rt::fs;
+    use crate::testing::{TempFolder, office};
+    let texts = [
+        "=1+1",
+        "+1+1",
+        "-1+1",
+        "@SUM(1)",
+        " =1+1",
+        "\t=1+1",
+        "'=1+1",
+        "''=1+1",
+        "'quoted'",
+        "-",
+        "-5",
+        "a;=1+1",
+        "a,=1+1",
+        "a\t=1+1",
+        "=\"a\"\n&1",
+    ];
+    let mut ours = SheetDocument::new(7).unwrap();
+    for (row, text) in texts.iter().enumerate() {
+        ours.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("'{text}")).unwrap();
+        ours.type_into(FIRST_SHEET, Position { row, col: 1 }, "-2").unwrap();
+    }
+    ours.type_into(FIRST_SHEET, at("C1"), "=\"=2\"&\"+2\"").unwrap();
+    let (csv, tsv) = (file(&ours, Format::Csv).bytes, file(&ours, Format::Tsv).bytes);
+    assert!(csv.starts_with(b"'=1+1,-2,'=2+2\n"));
+    for bytes in [&csv, &tsv] {
+        let (back, _) = document(bytes);
+        let sheet = &back.workbook().sheets()[0];
+        for (row, text) in texts.into_iter().enumerate() {
+            assert_eq!(sheet.cell_at(row, 0), Some(&Cell::Text(text.into())));
+            assert_eq!(sheet.cell_at(row, 1), Some(&Cell::Number(-2.0)));
+        }
+    }
+
+    ours.add_sheet(Some("a,=1+1")).unwrap();
+    let snapshot = workbook_to_csv(ours.workbook(), &Default::default()).into_bytes();
+    let folder = TempFolder::new("csv");
+    let files = [("a.csv", csv), ("b.tsv", tsv), ("c.csv", snapshot), ("plain.csv", b"=1+1\n".to_vec())];
+    let paths = files.map(|(name, bytes)| {
+        fs::write(folder.path().join(name), bytes).unwrap();
+        folder.path().join(name)
+    });
+    office::convert("fods", &paths.each_ref().map(|path| path.as_path()), folder.path());
+    let computes =
+        paths.map(|path| fs::read_to_string(path.with_extension("fods")).unwrap().contains("table:formula="));
+    assert_eq!(computes, [false, false, false, true]);
+}
+
 #[test]
 fn a_sheet_with_too_many_merged_cells_or_too_deep_xml_is_refused() {
-    use std::io::{Cursor, Write};
-
     use crate::limits::{FILE_MERGES_MAX, FILE_NESTING_MAX};
-    let empty = file(&SheetDocument::new(7).unwrap(), Format::Xlsx).bytes;
     let refusal = |xml: String| {
-        let mut from = zip::ZipArchive::new(Cursor::new(&empty)).unwrap();
-        let (mut to, name) = (zip::ZipWriter::new(Cursor::new(Vec::new())), "xl/worksheets/sheet1.xml");
-        let sheet = from.index_for_name(name);
-        for at in (0..from.len()).filter(|at| Some(*at) != sheet) {
-            to.raw_copy_file(from.by_index(at).unwrap()).unwrap();
-        }
-        to.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
-        write!(to, "<worksheet><sheetData/>{xml}</worksheet>").unwrap();
-        import::import(to.finish().unwrap().get_ref(), &Options::default(), 5).unwrap_err().to_string()
+        let file = with_sheet(&format!("<sheetData/>{xml}"));
+        import::import(&file, &Options::default(), 5).unwrap_err().to_string()
     };
     let merges = (1..=FILE_MERGES_MAX + 1).map(|row| format!("<mergeCell ref='A{row}:B{row}'/>"));
     assert_eq!(refusal(merges.collect()), "the file is too large: it has too many merged cells");

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::FileError;
 use super::losses::{Losses, Lost};
 use crate::document::sheet::book::{Book, BookCell, BookSheet};
+use crate::document::sheet::csv::unescaped;
 use crate::document::sheet::format::show;
 use crate::document::sheet::genesis::FIRST_NAME;
 use crate::document::sheet::table::piece;
@@ -104,8 +105,8 @@ pub(super) fn read(
             looks.push((*at, place));
         }
         let value = match typed {
-            // Foreign formulas are not computed, and an apostrophe belongs to the text.
-            Typed::Formula(_) | Typed::Text(_) => Typed::Text(field.to_string()),
+            // Foreign formulas are not computed, and most apostrophes belong to the text.
+            Typed::Formula(_) | Typed::Text(_) => Typed::Text(unescaped(field).to_owned()),
             typed => typed,
         };
         cells.push(BookCell { at: *at, value, formula: None });

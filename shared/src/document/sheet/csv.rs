@@ -1,16 +1,40 @@
 //! Sheets as CSV (RFC 4180 with LF). This is the form that `redis-cli GET` prints, and that other programs
 //! read and write.
+//!
+//! Spreadsheet programs compute a field that begins like a formula, also in quotes. So such a text gets an
+//! apostrophe in front ([`escaped`]), which our own import takes away again ([`unescaped`]).
 
-use super::area::Position;
-use super::edit::EditError;
+use super::CellKey;
 use super::workbook::Sheet;
-use super::{CellKey, Edit, InputContext, Locale, SheetDocument, Typed};
-use crate::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use crate::limits::SHEET_CELLS_MAX;
 
 /// The cells are too far apart: nearly all of the CSV would be commas and empty lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("its cells are too far apart for csv")]
 pub struct TooSparse;
+
+/// Signs with which a formula begins in Excel or LibreOffice.
+const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
+
+/// Signs at which programs split a line, whatever the separator of the file is.
+const USUAL_SEPARATORS: [char; 3] = [',', ';', '\t'];
+
+/// Returns a text as a field that no program computes.
+pub fn escaped(text: String) -> String {
+    // Apostrophes of the text itself must come back too.
+    if looks_like_formula(text.trim_start_matches('\'')) { format!("'{text}") } else { text }
+}
+
+/// Returns the text of a field: the reverse of [`escaped`]. Other apostrophes belong to the text.
+pub fn unescaped(field: &str) -> &str {
+    field.strip_prefix('\'').filter(|text| looks_like_formula(text.trim_start_matches('\''))).unwrap_or(field)
+}
+
+fn looks_like_formula(text: &str) -> bool {
+    // Programs may drop these while they read.
+    let is_unseen = |c: char| c.is_whitespace() || c.is_control() || c == '\u{feff}';
+    text.trim_start_matches(is_unseen).strip_prefix(FORMULA_SIGNS).is_some_and(|rest| !rest.is_empty())
+}
 
 /// Writes one sheet as CSV. `value` returns the text of the cell at a row and column. It is called for cells
 /// with content, and for the cells in `filled`, into which formulas spilled.
@@ -23,6 +47,7 @@ pub struct TooSparse;
 pub fn write(
     sheet: &Sheet,
     filled: &[CellKey],
+    separator: char,
     room: &mut usize,
     value: impl Fn(usize, usize) -> String,
 ) -> Result<String, TooSparse> {
@@ -46,10 +71,10 @@ pub fn write(
         let start = out.len();
         let mut fields = 0;
         while let Some((_, col)) = cells.next_if(|(at, _)| *at == row) {
-            push_commas(&mut out, &mut fields, col);
-            push_field(&mut out, &value(row, col));
+            push_separators(&mut out, &mut fields, col, separator);
+            push_field(&mut out, &value(row, col), separator);
         }
-        push_commas(&mut out, &mut fields, cols.saturating_sub(1));
+        push_separators(&mut out, &mut fields, cols.saturating_sub(1), separator);
         if out.len() == start {
             // An empty line would not be a record.
             out.push_str("\"\"");
@@ -59,55 +84,22 @@ pub fn write(
     Ok(out)
 }
 
-fn push_commas(out: &mut String, fields: &mut usize, until: usize) {
+fn push_separators(out: &mut String, fields: &mut usize, until: usize, separator: char) {
     while *fields < until {
-        out.push(',');
+        out.push(separator);
         *fields += 1;
     }
 }
 
 /// Writes a field, in quotes if necessary.
-fn push_field(out: &mut String, field: &str) {
-    if field.contains([',', '"', '\n', '\r']) || field.starts_with(' ') || field.ends_with(' ') {
+pub fn push_field(out: &mut String, field: &str, separator: char) {
+    let hides_formula = field.split(USUAL_SEPARATORS).skip(1).any(looks_like_formula);
+    let has_spaces = field.starts_with(' ') || field.ends_with(' ');
+    if field.contains([separator, '"', '\n', '\r']) || has_spaces || hides_formula {
         out.push('"');
         out.push_str(&field.replace('"', "\"\""));
         out.push('"');
     } else {
         out.push_str(field);
-    }
-}
-
-impl SheetDocument {
-    /// Fills a sheet from its first cell with CSV. Each field is read as if it were typed, with a decimal
-    /// point as in [`write`]. A formula becomes a text.
-    pub fn import_csv(&mut self, sheet: &str, csv: &[u8]) -> Result<Edit, EditError> {
-        let mut reader = csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(csv);
-        let mut fields: Vec<(Position, String)> = Vec::new();
-        for (row, record) in reader.byte_records().enumerate() {
-            let record = record.map_err(|_| EditError::TooLarge)?;
-            if row >= SHEET_ROWS_MAX || record.len() > SHEET_COLS_MAX {
-                return Err(EditError::Beyond);
-            }
-            for (col, field) in record.iter().enumerate().filter(|(_, field)| !field.is_empty()) {
-                if fields.len() >= SHEET_CELLS_MAX || field.len() > CELL_TEXT_BYTES_MAX {
-                    return Err(EditError::TooLarge);
-                }
-                fields.push((Position { row, col }, String::from_utf8_lossy(field).into_owned()));
-            }
-        }
-        let own = *self.workbook.input_context();
-        let (order, date_separator) = (own.locale.order, own.locale.date_separator);
-        let context = InputContext { locale: Locale { order, date_separator, ..Locale::default() }, ..own };
-        let texts: Vec<&str> = fields.iter().map(|(_, field)| &field[..]).collect();
-        let typed = Typed::parse_all(&texts, &context).into_iter().zip(&fields);
-        let typed = typed.map(|(typed, (at, field))| match typed {
-            // Formulas from a foreign file are not computed.
-            Typed::Formula(_) => (*at, Typed::Text(field.clone())),
-            typed => (*at, typed),
-        });
-        let typed = typed.collect();
-        let mut edit = self.begin();
-        self.enter(&mut edit, sheet, typed)?;
-        Ok(edit)
     }
 }

@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - `read`: reads a file. `calamine` reads values, formulas and styles. `layout`: everything around them.
-//!   `notes`: notes on cells.
+//!   `notes`: notes on cells. `shared_formulas`: formulas that were filled into many cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
 //! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: areas.
 //! - `charts`, `rules` (conditional formats) and `lists` (to choose from): each in both directions.
@@ -17,6 +17,7 @@ mod look;
 mod notes;
 mod read;
 mod rules;
+mod shared_formulas;
 mod write;
 
 pub(super) use read::read;

@@ -6,6 +6,7 @@ use std::io::Cursor;
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
 
 use super::layout::{self, Layout};
+use super::shared_formulas::SharedFormulas;
 use super::{charts, formula, lists, look, notes, rules};
 use crate::document::file::losses::{Losses, Lost};
 use crate::document::file::package::{Package, attribute, damaged};
@@ -60,17 +61,18 @@ pub(in crate::document::file) fn read(file: &[u8], locale: &Locale) -> Result<(B
             fonts = other_fonts(reader.styles());
             book.styles = reader.styles().iter().map(|style| look::read(style, locale)).collect();
         }
-        let mut cells = Vec::new();
-        while let Some(found) = reader.next_cell_with_formula().map_err(refused)? {
+        let (mut cells, mut shared) = (Vec::new(), SharedFormulas::default());
+        while let Some(found) = reader.next_cell_with_formula_metadata().map_err(refused)? {
             if cells.len() >= SHEET_CELLS_MAX {
                 return Err(FileError::TooLarge("it has too many cells".to_owned()));
             }
             let at = Position { row: found.pos.0 as usize, col: found.pos.1 as usize };
-            let formula = found.formula.filter(|formula| !formula.is_empty());
-            if let Some(cell) = cell(at, found.value, formula, shift) {
+            let cell = cell(at, found.value, found.formula.and_then(|it| shared.formula(at, it)), shift);
+            if cell.value != Typed::Nothing || cell.formula.is_some() || shared.is_awaited(at) {
                 cells.push(cell);
             }
         }
+        losses.add(Lost::Formulas, shared.finish(&mut cells));
         let groups = layout.take_groups(&mut losses);
         let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, arrays, .. } = layout;
         all_arrays.push(arrays);
@@ -133,7 +135,7 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
     Ok(parts)
 }
 
-fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> Option<BookCell> {
+fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> BookCell {
     // A constant error is a formula here.
     let formula = match (&value, formula) {
         (DataRef::Error(error), None) => Some(error.to_string()),
@@ -154,7 +156,7 @@ fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -
         DataRef::Error(error) => Typed::Text(error.to_string()),
         DataRef::Float(_) | DataRef::Empty => Typed::Nothing,
     };
-    (value != Typed::Nothing || formula.is_some()).then_some(BookCell { at, value, formula })
+    BookCell { at, value, formula }
 }
 
 /// Turns the formulas into those that people type. Cells that refer to other files or to tables keep only
