@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use shared::document::SheetDocument;
 use shared::document::engine::Calculator;
+use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use shared::names::DocumentId;
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::protocol::{Message, StateVector};
@@ -105,6 +106,8 @@ struct Actor {
     membership: Membership,
     /// Messages for which the queue to the room has no place yet.
     outgoing: VecDeque<Outgoing>,
+    /// Requests that wait for values. A browser has at most one, and its further messages wait behind it.
+    deferred: Vec<Deferred>,
     /// Notified when there are new values of formulas.
     computed: Arc<Notify>,
     /// Notified when a browser has taken its message.
@@ -115,6 +118,17 @@ struct Actor {
     last_permit: Option<QuotaPermit>,
     /// The browser that got the last frame. The next one goes on after it.
     last_shown: Option<ViewerId>,
+}
+
+/// A request of a browser that was not carried out yet.
+struct Deferred {
+    viewer: ViewerId,
+    asked: Numbered,
+    reply: oneshot::Sender<Duration>,
+    /// The last change before the request. Later ones are not awaited, or people who type all the time would
+    /// keep it waiting for good.
+    generation: u64,
+    since: Instant,
 }
 
 /// The way to the room.
@@ -158,6 +172,7 @@ impl Actor {
             live: Live::new(document, bytes, calculator),
             membership: Membership::Joined { link, before: Some(0) },
             outgoing: VecDeque::new(),
+            deferred: Vec::new(),
             computed,
             taken: Arc::default(),
             opened_at: now,
@@ -218,6 +233,7 @@ impl Actor {
             Wake::Tick => self.tick()?,
             Wake::Free => {}
         }
+        std::mem::take(&mut self.deferred).into_iter().for_each(|request| self.carry_out(request));
         if self.live.is_broken() {
             return Err(End::Closed(CloseReason::ClusterAway("the sheet is loaded anew".into())));
         }
@@ -237,18 +253,30 @@ impl Actor {
                 }
             }
             ToSheet::Ask(viewer, asked, reply) => {
-                let begun = Instant::now();
-                self.live.ask(viewer, asked);
-                let _ = reply.send(begun.elapsed());
+                let generation = self.live.generation();
+                self.carry_out(Deferred { viewer, asked, reply, generation, since: Instant::now() });
             }
             ToSheet::Allow(viewer, rights) => self.live.allow(viewer, rights),
-            ToSheet::Refuse(viewer, why) => self.live.refuse(viewer, &why),
+            ToSheet::Refuse(viewer, why) => self.live.conclude(viewer, 0, Err(why)),
             ToSheet::Leave(viewer, permit) => {
                 self.live.leave(viewer);
                 self.unused_since = Instant::now();
                 self.last_permit = Some(permit).filter(|_| self.live.is_unused());
             }
         }
+    }
+
+    /// Carries out a request, or keeps it until the values that it needs are computed.
+    fn carry_out(&mut self, request: Deferred) {
+        let begun = Instant::now();
+        if !request.asked.request.needs_values() || self.live.has_computed(request.generation) {
+            self.live.ask(request.viewer, request.asked);
+        } else if request.since.elapsed().as_secs() >= VALUES_WAIT_SECONDS_MAX {
+            self.live.conclude(request.viewer, request.asked.n, Err(Refusal::Computing));
+        } else {
+            return self.deferred.push(request);
+        }
+        let _ = request.reply.send(begun.elapsed());
     }
 
     /// Handles messages of the room.

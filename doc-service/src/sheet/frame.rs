@@ -91,6 +91,10 @@ pub struct Frame {
     /// Copied cells, for the clipboard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copied: Option<Forms>,
+    /// The answer to `sync`: its mark. With this message, the browser has the outcome of all that it sent
+    /// before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub synced: Option<u64>,
 }
 
 /// A sheet among the tabs.
@@ -187,6 +191,12 @@ pub struct ShownCell {
     /// The text that it shows.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
+    /// The text that must be typed to get its content, if that is not `text`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub typed: Option<String>,
+    /// True if `typed` is left out because of its length. Then only `select` tells the content.
+    #[serde(skip_serializing_if = "is_false")]
+    pub long: bool,
     /// `center` or `right`.
     #[serde(skip_serializing_if = "is_left")]
     pub align: Align,
@@ -327,10 +337,24 @@ pub struct Forms {
 }
 
 impl ShownCell {
-    /// Returns what a cell shows, up to this number of characters.
-    pub fn of(sheet: &Sheet, values: &Values, at: Position, chars_max: usize) -> Option<ShownCell> {
+    /// Returns what a cell shows and holds, up to this number of characters for both.
+    pub fn of(
+        workbook: &Workbook,
+        sheet: &Sheet,
+        values: &Values,
+        at: Position,
+        chars_max: usize,
+    ) -> Option<ShownCell> {
         let key: CellKey = sheet.key_at(at.row, at.col)?;
-        Some(ShownCell::from_look(values.look(sheet, key)?, at, chars_max))
+        // A formula that is not computed yet shows nothing.
+        let look = values.look(sheet, key).or_else(|| sheet.cell(key).map(|_| Look::default()))?;
+        let mut cell = ShownCell::from_look(look, at, chars_max);
+        let typed = workbook.typed(sheet, key);
+        if typed != cell.text {
+            cell.long = typed.chars().chain(cell.text.chars()).nth(chars_max).is_some();
+            cell.typed = (!cell.long).then_some(typed);
+        }
+        Some(cell)
     }
 
     /// Returns a cell with this appearance.
@@ -345,6 +369,8 @@ impl ShownCell {
         ShownCell {
             at,
             text,
+            typed: None,
+            long: false,
             align,
             number,
             error,
@@ -363,13 +389,19 @@ impl ShownCell {
 
 impl View {
     /// Returns the part of a sheet that a browser shows.
-    pub(super) fn of(sheet: &Sheet, values: &Values, seen: &viewer::View, merges: &[Area]) -> View {
+    pub(super) fn of(
+        workbook: &Workbook,
+        sheet: &Sheet,
+        values: &Values,
+        seen: &viewer::View,
+        merges: &[Area],
+    ) -> View {
         let ids = |axis: Axis, shown: &Range<usize>| {
             let lines = sheet.lines(axis);
             let known = shown.clone().filter_map(|at| lines.at(at));
             known.map(|line| lines.id(line).into_owned()).collect()
         };
-        let cell = |at| ShownCell::of(sheet, values, at, seen.chars_max());
+        let cell = |at| ShownCell::of(workbook, sheet, values, at, seen.chars_max());
         View {
             sheet: sheet.id().to_string(),
             row: seen.rows.start,

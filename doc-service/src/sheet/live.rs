@@ -208,6 +208,9 @@ impl Live {
     pub fn computed(&mut self) {
         let Some(calculator) = &self.calculator else { return };
         let before = std::mem::replace(&mut self.values, calculator.values());
+        if Arc::ptr_eq(&before, &self.values) {
+            return;
+        }
         let shown: BTreeSet<SheetId> = self.viewers.values().map(|viewer| viewer.sheet.clone()).collect();
         for sheet in shown {
             let changed = self.values.changed_since(&before, &sheet);
@@ -220,27 +223,37 @@ impl Live {
         }
     }
 
-    /// Carries out a request of a browser.
+    /// Returns the number of the latest change that formulas must follow.
+    pub fn generation(&self) -> u64 {
+        self.calculator.as_ref().map_or(0, Calculator::generation)
+    }
+
+    /// Returns true if the values of formulas include the change with this number.
+    pub fn has_computed(&self, generation: u64) -> bool {
+        self.calculator.as_ref().is_none_or(|calculator| calculator.has_computed(generation))
+    }
+
+    /// Carries out a request of a browser, with the latest values of formulas.
     pub fn ask(&mut self, from: ViewerId, asked: Numbered) {
         let Numbered { n, request } = asked;
-        let acts = n > 0;
+        if request.needs_values() {
+            self.computed();
+        }
         let outcome = self.answer(from, n, request);
+        self.conclude(from, n, outcome);
+    }
+
+    /// Tells a person the outcome of the request with this number. Only actions have another one than 0.
+    pub fn conclude(&mut self, from: ViewerId, n: u64, outcome: Result<(), Refusal>) {
         let made = self.made;
         let Some(viewer) = self.viewers.get_mut(&from) else { return };
-        if acts {
+        if n > 0 {
             viewer.acted(n, made);
             viewer.saved_through(self.saved);
         }
         if let Err(why) = outcome {
             self.broken |= matches!(why, Refusal::Edit(EditError::Broken(_)));
             viewer.refuse(n, &why);
-        }
-    }
-
-    /// Tells a person that a message was not understood.
-    pub fn refuse(&mut self, from: ViewerId, why: &Refusal) {
-        if let Some(viewer) = self.viewers.get_mut(&from) {
-            viewer.refuse(0, why);
         }
     }
 
@@ -324,6 +337,7 @@ impl Live {
                 pasted?;
             }
             Request::Table(asked) => self.ask_about_table(from, asked)?,
+            Request::Sync { mark } => viewer.stale.synced = Some(mark),
             Request::Undo => self.edit(from, 0, |document| Ok(document.undo()?))?,
             Request::Redo => self.edit(from, 0, |document| Ok(document.redo()?))?,
             other => self.act(from, other)?,
@@ -386,6 +400,10 @@ impl Live {
                 Change::Lines(sheet) => {
                     self.used.remove(sheet);
                     self.viewers_of(sheet).for_each(|viewer| viewer.stale.all());
+                    // Formulas in other sheets may have other addresses now.
+                    for Viewer { stale, .. } in self.viewers.values_mut() {
+                        (stale.view, stale.content) = (true, true);
+                    }
                 }
                 Change::Reordered(sheet) => {
                     let note = Note { n: 0, code: "reordered", words: REORDERED.to_owned() };
@@ -461,7 +479,6 @@ impl Live {
 
     /// Makes the next message for a browser, if anything has changed.
     pub fn show(&mut self, id: ViewerId) {
-        self.apply_restored(id);
         if let Some(frame) = self.frame(id)
             && let Ok(json) = serde_json::to_string(&frame)
             && let Some(viewer) = self.viewers.get(&id)

@@ -54,11 +54,15 @@
 //! | `copy` | `sheet`, `area`, `cut`. The answer has the forms for the clipboard, or for paper with `print` |
 //! | `paste` | `sheet`, `area`, `text`, `html`: the forms that the clipboard has |
 //! | `table` | sorting, filters, series, and more about lines: see [`tables`] |
+//! | `sync` | `mark`. The answer is `synced`, when everything before it is answered |
 //!
 //! `find` and `replace` may have `match_case`, `whole_cell`, `formulas` and `all_sheets`, which are true or
 //! false.
 //!
 //! An action has a number `n`, which grows. The service answers with `done` and `saved`.
+//!
+//! Messages are carried out in their order. Copying, sorting and filtering wait until the formulas are
+//! computed.
 //!
 //! ## To the browser
 //!

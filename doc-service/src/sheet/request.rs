@@ -215,6 +215,9 @@ pub enum Request {
         html: Option<String>,
     },
     Table(TableRequest),
+    Sync {
+        mark: u64,
+    },
 }
 
 /// A cell: its row and its column.
@@ -281,7 +284,7 @@ pub enum Refusal {
     /// The limit of a condition is no number and no date.
     #[error("this is no number and no date")]
     NoNumber,
-    /// The values of formulas are not ready.
+    /// The values of formulas did not come in time.
     #[error("formulas are still being computed: try again in a moment")]
     Computing,
     /// The document has no room.
@@ -370,6 +373,14 @@ pub fn sheet<'a>(workbook: &'a Workbook, id: &str) -> Result<&'a Sheet, Refusal>
 }
 
 impl Request {
+    /// Returns true if the outcome depends on the values of formulas.
+    pub(super) fn needs_values(&self) -> bool {
+        match self {
+            Request::Table(asked) => asked.needs_values(),
+            other => matches!(other, Request::Copy { .. }),
+        }
+    }
+
     /// Returns the action on cells, lines or sheets that this message asks for, with the id of its sheet.
     /// `None` if it asks for something else.
     pub fn action(self, workbook: &Workbook) -> Result<Option<(String, Action)>, Refusal> {

@@ -108,6 +108,11 @@ pub enum TableRequest {
 }
 
 impl TableRequest {
+    /// Returns true if the outcome depends on the values of formulas.
+    pub(super) fn needs_values(&self) -> bool {
+        !self.is_edit() || matches!(self, TableRequest::Sort { .. })
+    }
+
     /// Returns true if it always changes the document. Filters may be a person's own.
     pub(super) fn is_edit(&self) -> bool {
         matches!(

@@ -42,8 +42,6 @@ pub struct Viewer {
     pub(super) copied: Option<Copied>,
     /// The person's own filters. The others see all rows.
     pub(super) own_filters: OwnFilters,
-    /// Sheets whose filters come from the last connection of the browser, and are not applied yet.
-    pub(super) restored: BTreeSet<SheetId>,
     pub(super) pictures: Pictures,
     pub(super) stale: Stale,
     pub(super) done: u64,
@@ -118,6 +116,7 @@ pub(super) struct Stale {
     pub(super) notes: VecDeque<Note>,
     pub(super) copied: Option<Forms>,
     pub(super) tables: TableNews,
+    pub(super) synced: Option<u64>,
 }
 
 impl Selected {
@@ -222,7 +221,6 @@ impl Viewer {
             selected: None,
             copied: None,
             own_filters: OwnFilters::new(),
-            restored: BTreeSet::new(),
             pictures: Pictures::default(),
             stale,
             done: 0,

@@ -109,6 +109,46 @@ async fn who_wrote_a_sum_is_told_when_a_sort_comes_that_did_not_know_it() {
 }
 
 #[tokio::test]
+async fn a_sort_a_filter_and_a_copy_wait_for_the_values_of_the_last_edit() {
+    let stage = stage();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
+    for (cell, text) in [("A1", "2"), ("A2", "=$C$9"), ("A3", "3")] {
+        ana.types(cell, text).await;
+    }
+    // It takes far longer than the next message.
+    let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
+    let table = area("A1", "A3");
+    ben.types("C9", &slow(9)).await;
+    ana.does(json!({ "do": "table", "what": "sort", "area": table, "by": [{ "col": 0, "down": false }] }))
+        .await;
+    ben.sees("A3", "9").await;
+    ben.types("C9", &slow(8)).await;
+    ana.does(json!({ "do": "table", "what": "filter", "area": table })).await;
+    ben.types("C9", &slow(7)).await;
+    ana.say(json!({ "do": "copy", "sheet": FIRST_SHEET, "area": table })).await;
+    ana.say(json!({ "do": "sync", "mark": 1 })).await;
+    ana.wait("everything is answered", |ana| ana.number("synced") == 1).await;
+    assert_eq!(ana.latest["copied"]["text"].as_str().map(str::trim_end), Some("2\n3\n7"));
+    assert!(ana.notes.is_empty() && ana.latest["filter"].is_object(), "{:?}", ana.notes);
+}
+
+#[tokio::test]
+async fn a_view_tells_what_its_cells_hold_also_after_rows_of_another_sheet_have_moved() {
+    let stage = stage();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    ana.does(json!({ "do": "add_sheet" })).await;
+    let other = ana.latest["sheets"][1]["id"].clone();
+    for (cell, text) in [("A1", "plain"), ("A2", "=Sheet2!A1"), ("A3", &"long".repeat(200))] {
+        ana.types(cell, text).await;
+    }
+    ana.does(json!({ "do": "insert", "sheet": other, "area": area("A1", "A1"), "axis": "rows" })).await;
+    let cells = ana.latest["view"]["cells"].as_array().unwrap().iter();
+    let held: Vec<Value> = cells.map(|cell| json!([cell["typed"], cell["long"]])).collect();
+    assert_eq!(json!(held), json!([[null, null], ["=Sheet2!A2", null], [null, true]]));
+}
+
+#[tokio::test]
 async fn everybody_sees_who_has_selected_what() {
     let stage = stage();
     let address = stage.address();

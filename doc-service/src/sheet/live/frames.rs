@@ -43,7 +43,7 @@ impl Live {
         let values = &self.values;
         viewer.view.frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
         let chars_max = viewer.view.chars_max();
-        let cell = |at| ShownCell::of(sheet, values, at, chars_max);
+        let cell = |at| ShownCell::of(workbook, sheet, values, at, chars_max);
         if stale.tabs {
             let tab = |sheet: &Sheet| Tab { id: sheet.id().to_string(), name: sheet.name().to_owned() };
             frame.sheets = Some(workbook.sheets().iter().map(tab).collect());
@@ -60,7 +60,7 @@ impl Live {
         }
         if stale.view {
             let merges = viewer.view.find_merges(sheet);
-            frame.view = Some(View::of(sheet, values, &viewer.view, &merges));
+            frame.view = Some(View::of(workbook, sheet, values, &viewer.view, &merges));
         } else {
             let empty = |at: Position| ShownCell { at: pair(at), ..ShownCell::default() };
             frame.cells = stale.cells.into_iter().map(|at| cell(at).unwrap_or_else(|| empty(at))).collect();
@@ -110,6 +110,7 @@ impl Live {
         frame.replaced = stale.replaced;
         frame.notes = stale.notes.into();
         frame.copied = stale.copied;
+        frame.synced = stale.synced;
         (frame != Frame::default()).then_some(frame)
     }
 }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use shared::document::address::column_name;
+use shared::document::engine::Values;
 use shared::document::engine::filter::{FilterChange, Refiltered, read_limit};
 use shared::document::engine::region::Region;
 use shared::document::engine::sort::SortKey;
-use shared::document::engine::{Calculator, Values};
 use shared::document::sheet::action::{Action, LineRange};
 use shared::document::sheet::{
     Area, Axis, Condition, EditError, InputContext, OwnFilter, OwnFilters, Position, Selection, Sheet,
@@ -15,7 +15,6 @@ use shared::limits::{
     FILTER_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX, SHEET_ACTION_LINES_MAX,
     SHEET_SIZE_RUNS_MAX, SORT_KEYS_MAX, VIEWER_FILTERED_ROWS_MAX,
 };
-use shared::rt::time::Duration;
 
 use super::super::bounds::check_copies;
 use super::super::frame::ShownCell;
@@ -46,18 +45,16 @@ impl Live {
         let (id, (action, selected)) = match asked {
             TableRequest::Columns { sheet, area } => {
                 let sheet = here(&sheet)?;
-                let values = settled(self.calculator.as_ref())?;
-                let region = table(&values, sheet, &request::selection(sheet, &area)?)?;
-                viewer.stale.tables.columns = Some(columns(&values, sheet, region));
+                let region = table(&self.values, sheet, &request::selection(sheet, &area)?)?;
+                viewer.stale.tables.columns = Some(columns(&self.values, sheet, region));
                 return Ok(());
             }
             TableRequest::Choices { sheet, col } => {
                 let sheet = here(&sheet)?;
-                let values = settled(self.calculator.as_ref())?;
                 let col = col.position(sheet, Axis::Col).ok_or(Refusal::Gone)?;
                 let (filter, own) = sheet.filter().ok_or(Refusal::Gone)?;
                 let condition = sheet.cols().at(col).and_then(|col| filter.conditions.get(&col)).cloned();
-                let choices = values.choices(sheet, &filter, col);
+                let choices = self.values.choices(sheet, &filter, col);
                 viewer.stale.tables.choices = Some(ShownChoices::new(col, choices, condition, own));
                 return Ok(());
             }
@@ -86,15 +83,18 @@ impl Live {
                 let Some(sheet) = workbook.sheet(&kept.sheet) else { return Ok(()) };
                 let Some(filter) = kept.restored(sheet) else { return Ok(()) };
                 let mut own = viewer.own_filters.clone();
-                own.insert(sheet.id().clone(), Arc::new(filter));
+                let id = sheet.id().clone();
+                own.insert(id.clone(), Arc::new(filter));
                 check_own(sheet, &own)?;
                 viewer.own_filters = own;
-                viewer.restored.insert(sheet.id().clone());
+                self.document.set_own_filters(&viewer.own_filters);
+                if let Err(why) = self.refilter(from, &id, FilterChange::Again) {
+                    tracing::debug!(%why, "a filter is not restored");
+                }
                 return Ok(());
             }
             TableRequest::Sort { sheet, area, by, header } => {
-                let values = settled(self.calculator.as_ref())?;
-                let next = sorted(&values, here(&sheet)?, &area, &by, header)?;
+                let next = sorted(&self.values, here(&sheet)?, &area, &by, header)?;
                 (sheet, next)
             }
             TableRequest::Continue { sheet, from, into, copies } => {
@@ -133,23 +133,6 @@ impl Live {
         Ok(())
     }
 
-    /// Applies the filters that a browser has brought from its last connection, once all values are known.
-    pub(super) fn apply_restored(&mut self, id: ViewerId) {
-        let Some(viewer) = self.viewers.get_mut(&id).filter(|viewer| !viewer.restored.is_empty()) else {
-            return;
-        };
-        if settled(self.calculator.as_ref()).is_err() {
-            return;
-        }
-        let sheets = std::mem::take(&mut viewer.restored);
-        self.document.set_own_filters(&viewer.own_filters);
-        for sheet in sheets {
-            if let Err(why) = self.refilter(id, &sheet, FilterChange::Again) {
-                tracing::debug!(%why, "a filter is not restored");
-            }
-        }
-    }
-
     /// Returns the cell that is selected after a group was collapsed, if the active one is hidden now.
     fn seen_after(&self, from: ViewerId, id: &str, axis: Axis) -> Option<Selection> {
         let selected =
@@ -162,7 +145,7 @@ impl Live {
     fn refilter(&mut self, from: ViewerId, id: &str, change: FilterChange) -> Result<(), Refusal> {
         let Some(viewer) = self.viewers.get(&from) else { return Ok(()) };
         let sheet = request::sheet(self.document.workbook(), id)?;
-        let next = settled(self.calculator.as_ref())?.refilter(sheet, change).ok_or(Refusal::NoTable)?;
+        let next = self.values.refilter(sheet, change).ok_or(Refusal::NoTable)?;
         let next = match next {
             // Who may only read goes on with a filter of their own.
             Refiltered::Shared(Action::Filter(Some(filter), hidden)) if !viewer.rights.write => {
@@ -183,11 +166,6 @@ impl Live {
         }
         Ok(())
     }
-}
-
-/// Returns the values of all formulas, if they are computed.
-fn settled(calculator: Option<&Calculator>) -> Result<Arc<Values>, Refusal> {
-    calculator.map_or_else(|| Some(Arc::default()), |one| one.wait(Duration::ZERO)).ok_or(Refusal::Computing)
 }
 
 fn table(values: &Values, sheet: &Sheet, selection: &Selection) -> Result<Region, Refusal> {
