@@ -69,6 +69,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     let window = window.content(page.widget()).build();
     window.present();
     page.emit(PageInput::Editable(true));
+    page.emit(PageInput::Arrived);
     page.emit(PageInput::Focus);
     glib::timeout_future(AFTERWARDS).await;
     gaps.tell("start", None);
@@ -93,7 +94,8 @@ async fn measure(app: &adw::Application, rows: usize) {
         glib::timeout_future(AFTERWARDS).await;
         gaps.tell(name, Some(took));
     }
-    page.emit(PageInput::Typed('7'));
+    press_with(&grid, gdk::Key::F2, gdk::ModifierType::empty());
+    GtkWindowExt::focus(&window).and_downcast::<gtk::Text>().expect("the editor").set_text("7");
     press(&grid, gdk::Key::Home);
     glib::timeout_future(AFTERWARDS).await;
     gaps.tell("type", None);
@@ -116,6 +118,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     let page = SheetPage::builder().launch(SheetInit { handle, replica }).detach();
     page.emit(PageInput::Updates(vec![snapshot.into()]));
     page.emit(PageInput::Editable(true));
+    page.emit(PageInput::Arrived);
     page.emit(PageInput::Focus);
     window.set_content(Some(page.widget()));
     let grid = find(page.widget().upcast_ref(), "RustiDocsGrid").expect("the grid");
@@ -162,10 +165,14 @@ fn table(rows: usize) -> String {
 
 /// Presses Ctrl and a key in a widget.
 fn press(widget: &gtk::Widget, key: gdk::Key) {
+    press_with(widget, key, gdk::ModifierType::CONTROL_MASK);
+}
+
+fn press_with(widget: &gtk::Widget, key: gdk::Key, modifiers: gdk::ModifierType) {
     let controllers = widget.observe_controllers();
     let keys = (0..controllers.n_items()).filter_map(|at| controllers.item(at).and_downcast());
     for controller in keys.collect::<Vec<gtk::EventControllerKey>>() {
-        let arguments: [&dyn ToValue; 3] = [&key.into_glib(), &0u32, &gdk::ModifierType::CONTROL_MASK];
+        let arguments: [&dyn ToValue; 3] = [&key.into_glib(), &0u32, &modifiers];
         let _: bool = controller.emit_by_name("key-pressed", &arguments);
     }
 }

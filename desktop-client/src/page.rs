@@ -27,15 +27,17 @@ pub enum PageInput {
     Redo,
     /// Opens the find bar.
     Find,
-    /// Takes the keyboard focus.
+    /// The first content of the document has come.
+    Arrived,
+    /// Takes the keyboard focus. The page answers with [`PageOutput::TakesKeys`], now or when it is ready.
     Focus,
-    /// Takes the keyboard focus and this letter, which no widget took.
-    Typed(char),
 }
 
 /// Messages from the page to the window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PageOutput {
+    /// The page shows its document, so keys have their effect.
+    TakesKeys,
     /// A few words about the document for the status bar, such as the number of words.
     Summary(String),
     /// The state of undo and redo.

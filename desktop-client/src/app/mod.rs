@@ -4,6 +4,7 @@
 //!
 //! - [`window`]: the widgets.
 //! - [`actions`]: actions of menus and keys. [`files`]: spreadsheet files.
+//! - [`type_ahead`]: keys that wait for the page.
 
 use std::path::PathBuf;
 
@@ -31,6 +32,7 @@ use crate::ui::share::{ShareDialog, Sharing};
 
 mod actions;
 mod files;
+mod type_ahead;
 mod window;
 
 use files::NewSheet;
@@ -91,6 +93,8 @@ pub struct App {
     reachable: bool,
     /// The document that this window asked to delete last.
     deleting: Option<DocumentId>,
+    /// True from the request for a new document until its answer.
+    is_creating: bool,
     /// The edits of a file, until its new document is there.
     from_file: Option<Vec<Bytes>>,
     /// The last dialog about links, and its document.
@@ -144,6 +148,8 @@ pub enum AppMsg {
     ToPage(PageInput),
     /// A message from the page with this opening id.
     FromPage(u64, PageOutput),
+    /// The person typed a letter that no widget took.
+    LostKey,
     /// Puts the keyboard focus into the search field of the sidebar.
     SearchDocuments,
     /// Shows the keyboard shortcuts.
@@ -186,6 +192,7 @@ impl Component for App {
             open: None,
             reachable: true,
             deleting: None,
+            is_creating: false,
             from_file: None,
             share: None,
         };
@@ -205,7 +212,7 @@ impl Component for App {
                     Kind::Sheet => "Untitled sheet",
                 };
                 self.from_file = None;
-                self.request(DirectoryRequest::Create { id: None, kind, title: title.into() });
+                self.create(kind, title.into(), root);
             }
             AppMsg::OpenFile => {
                 let sender = sender.input_sender().clone();
@@ -213,7 +220,7 @@ impl Component for App {
             }
             AppMsg::FromFile(NewSheet { title, updates }) => {
                 self.from_file = Some(updates);
-                self.request(DirectoryRequest::Create { id: None, kind: Kind::Sheet, title });
+                self.create(Kind::Sheet, title, root);
             }
             AppMsg::SaveFile => {
                 if let Some(OpenDocument { page: Page::Sheet(page), handle, .. }) = &self.open {
@@ -257,6 +264,11 @@ impl Component for App {
                 }
             }
             AppMsg::FromPage(opening_id, output) => self.page_says(opening_id, output),
+            AppMsg::LostKey if self.is_creating => GtkWindowExt::set_focus(root, gtk::Widget::NONE),
+            AppMsg::LostKey => match &self.open {
+                Some(open) => open.page.emit(PageInput::Focus),
+                None => drop(self.window.keys.give_up()),
+            },
             AppMsg::SearchDocuments => self.window.search_documents(),
             AppMsg::Shortcuts => dialogs::shortcuts(root),
             AppMsg::About => dialogs::about(root),
@@ -273,6 +285,29 @@ impl Component for App {
 }
 
 impl App {
+    /// Asks for a new document. What the person types from now on is meant for it.
+    fn create(&mut self, kind: Kind, title: String, root: &adw::ApplicationWindow) {
+        let Some(session) = &self.session else { return };
+        if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title }) {
+            return self.window.toast(&error.to_string());
+        }
+        self.is_creating = true;
+        self.window.keys.wait();
+        GtkWindowExt::set_focus(root, gtk::Widget::NONE);
+    }
+
+    /// Goes on with the open document, because the new one does not come.
+    fn keep_page(&mut self) {
+        self.is_creating = false;
+        self.window.give_back_keys();
+        if let Some(open) = &self.open {
+            if !open.ready {
+                self.window.keys.wait();
+            }
+            open.page.emit(PageInput::Focus);
+        }
+    }
+
     fn open(&mut self, id: DocumentId, kind: Kind, make: bool, sender: &ComponentSender<App>) {
         if self.open.as_ref().is_some_and(|open| open.handle.document == id && open.handle.kind == kind) {
             self.window.fold_sidebar();
@@ -288,7 +323,7 @@ impl App {
             Ok(handle) => handle,
             Err(error) => {
                 self.window.toast(&error.to_string());
-                return;
+                return self.keep_page();
             }
         };
         let Ok(page) = Page::launch(&handle, self.locale, sender) else {
@@ -301,6 +336,11 @@ impl App {
         let status = Status::default();
         self.window.show_status(&status);
         self.window.show_people(&self.person, &[]);
+        if !std::mem::take(&mut self.is_creating) {
+            self.window.give_back_keys();
+        }
+        self.window.keys.wait();
+        page.emit(PageInput::Focus);
         page.emit(PageInput::Person(self.person.name.clone()));
         self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false });
         self.show_title();
@@ -370,6 +410,9 @@ impl App {
             self.open(id.clone(), kind, false, sender);
             self.fill_from_file(&id, kind);
         }
+        if self.is_creating && !notices.is_empty() {
+            self.keep_page();
+        }
         for notice in notices {
             self.window.toast(&notice.words);
         }
@@ -415,6 +458,7 @@ impl App {
             open.page.emit(PageInput::Editable(editable));
         }
         if is_first {
+            open.page.emit(PageInput::Arrived);
             open.page.emit(PageInput::Focus);
         }
         open.page.emit(PageInput::Retry);
@@ -433,6 +477,8 @@ impl App {
             return;
         }
         match output {
+            PageOutput::TakesKeys if self.is_creating => {}
+            PageOutput::TakesKeys => self.window.keys.replay(),
             PageOutput::Summary(words) => self.window.summarize(&words),
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
             PageOutput::Notice(words) => self.window.toast(&words),

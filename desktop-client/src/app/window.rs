@@ -1,5 +1,7 @@
 //! The widgets of the window.
 
+use std::rc::Rc;
+
 use adw::prelude::*;
 use gtk::gio;
 use gtk::glib;
@@ -8,8 +10,8 @@ use relm4::{adw, gtk};
 use shared::names::DocumentId;
 use shared::protocol::Role;
 
+use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
-use crate::page::PageInput;
 use crate::session::person::Peer;
 use crate::session::status::Status;
 use crate::session::{Entry, Person};
@@ -45,6 +47,7 @@ pub(super) struct Window {
     undo: gtk::Box,
     share: gtk::Button,
     toasts: adw::ToastOverlay,
+    pub(super) keys: Rc<TypeAhead>,
 }
 
 impl Window {
@@ -90,10 +93,24 @@ impl Window {
             closing.emit(AppMsg::Closing);
             glib::Propagation::Stop
         });
-        root.add_controller(lost_letters(root, sender));
+        let lost = sender.input_sender().clone();
+        let keys = TypeAhead::attach(root, &stack, move || lost.emit(AppMsg::LostKey));
         let root = root.clone();
-        let window =
-            Window { root, flap, sidebar, title, people, banner, stack, closed, status, undo, share, toasts };
+        let window = Window {
+            root,
+            flap,
+            sidebar,
+            title,
+            people,
+            banner,
+            stack,
+            closed,
+            status,
+            undo,
+            share,
+            toasts,
+            keys,
+        };
         window.show_nothing();
         window
     }
@@ -123,7 +140,16 @@ impl Window {
         self.leave_page(CLOSED);
     }
 
+    /// Drops the keys that were typed for a document which does not come, and tells the person.
+    pub(super) fn give_back_keys(&self) {
+        let typed = self.keys.give_up();
+        if !typed.trim().is_empty() {
+            self.toast(&format!("The document did not open. You typed: {typed}"));
+        }
+    }
+
     fn leave_page(&self, instead: &str) {
+        self.give_back_keys();
         if let Some(page) = self.stack.child_by_name(PAGE) {
             self.stack.remove(&page);
         }
@@ -209,27 +235,6 @@ impl Window {
         self.toasts
             .add_toast(adw::Toast::builder().title(glib::markup_escape_text(words)).timeout(TOAST_S).build());
     }
-}
-
-/// Gives typed letters to the page when no widget takes them. This happens when the focus is on a button, or
-/// when the widget with the focus is gone.
-fn lost_letters(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) -> gtk::EventControllerKey {
-    let keys = gtk::EventControllerKey::new();
-    let (window, sender) = (root.downgrade(), sender.input_sender().clone());
-    keys.connect_key_pressed(move |_, key, _, modifiers| {
-        use gtk::gdk::ModifierType;
-        let shortcut = ModifierType::CONTROL_MASK | ModifierType::ALT_MASK | ModifierType::SUPER_MASK;
-        let focus = window.upgrade().and_then(|window| gtk::prelude::RootExt::focus(&window));
-        let in_menu = focus.is_some_and(|widget| widget.ancestor(gtk::Popover::static_type()).is_some());
-        match key.to_unicode().filter(|letter| !letter.is_control()) {
-            Some(letter) if !in_menu && !modifiers.intersects(shortcut) => {
-                sender.emit(AppMsg::ToPage(PageInput::Typed(letter)));
-                glib::Propagation::Stop
-            }
-            _ => glib::Propagation::Proceed,
-        }
-    });
-    keys
 }
 
 fn undo_buttons() -> gtk::Box {

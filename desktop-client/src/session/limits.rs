@@ -24,6 +24,9 @@ pub const JOURNAL_SYNC_WAIT: Duration = Duration::from_millis(200);
 /// second. If the queue is full, the window keeps the edits and hands them over later as one update.
 pub const EDIT_QUEUE_MAX: usize = 4_096;
 
+/// Most keys that the window keeps until a document has arrived: ten minutes of fast typing.
+pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
+
 /// Most requests of the window that have no answer yet.
 pub const REQUEST_QUEUE_MAX: usize = 256;
 

@@ -45,6 +45,7 @@ pub struct SheetPage {
     binding: Rc<Binding>,
     find: FindBar,
     notice: Notice,
+    has_arrived: bool,
     told_undo: Cell<(bool, bool)>,
     summing: Rc<Cell<bool>>,
 }
@@ -116,8 +117,14 @@ impl Component for SheetPage {
                 found.set_label(&binding.replace(event));
             }
         });
-        let model =
-            SheetPage { binding, find, notice, told_undo: Cell::new((false, false)), summing: Rc::default() };
+        let model = SheetPage {
+            binding,
+            find,
+            notice,
+            has_arrived: false,
+            told_undo: Cell::new((false, false)),
+            summing: Rc::default(),
+        };
         ComponentParts { model, widgets: () }
     }
 
@@ -131,13 +138,11 @@ impl Component for SheetPage {
             PageInput::Undo => self.binding.undo(),
             PageInput::Redo => self.binding.redo(),
             PageInput::Find => self.find.open(None),
+            PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
-                if !self.binding.is_away() {
-                    self.notice.opened();
-                }
-                self.binding.focus();
+                self.binding.focus_typing();
+                self.tell_ready(&sender);
             }
-            PageInput::Typed(letter) => self.binding.take_letter(letter),
         }
         self.tell_undo(&sender);
     }
@@ -150,7 +155,7 @@ impl Component for SheetPage {
             }
             SheetEvent::Wait => self.notice.update(self.binding.is_away()),
             SheetEvent::Binding(BindingEvent::Busy(true)) => wait_soon(&sender),
-            SheetEvent::Binding(BindingEvent::Busy(false)) => self.notice.opened(),
+            SheetEvent::Binding(BindingEvent::Busy(false)) => self.tell_ready(&sender),
             SheetEvent::Binding(BindingEvent::Changed) => {
                 self.tell_undo(&sender);
                 self.sum_soon(&sender);
@@ -179,6 +184,16 @@ impl SheetPage {
     /// Returns the document as it is shown, for a file.
     pub(crate) fn content(&self) -> SheetContent {
         self.binding.content()
+    }
+
+    /// Tells the window if the person sees the document.
+    fn tell_ready(&self, sender: &ComponentSender<Self>) {
+        if self.has_arrived && !self.binding.is_opening() {
+            if !self.binding.is_away() {
+                self.notice.opened();
+            }
+            let _ = sender.output(PageOutput::TakesKeys);
+        }
     }
 
     fn tell_undo(&self, sender: &ComponentSender<Self>) {

@@ -62,6 +62,7 @@ pub struct TextPage {
     banner: Banner,
     /// True if the window lets the person edit.
     editable: bool,
+    has_arrived: bool,
     peers: Vec<Peer>,
     /// True while a count is planned.
     counting: Rc<Cell<bool>>,
@@ -147,6 +148,7 @@ impl Component for TextPage {
             find: find.clone(),
             banner: Banner::new("changes-prevent-symbolic"),
             editable: false,
+            has_arrived: false,
             peers: Vec::new(),
             counting: Rc::default(),
             told_undo: Cell::new((false, false)),
@@ -185,14 +187,12 @@ impl Component for TextPage {
             }
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
             PageInput::Find => self.find.open(self.selected().as_deref()),
+            PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.view.grab_focus();
-            }
-            PageInput::Typed(letter) => {
-                self.view.grab_focus();
-                let mut bytes = [0; 4];
-                self.buffer
-                    .insert_interactive_at_cursor(letter.encode_utf8(&mut bytes), self.view.is_editable());
+                if self.has_arrived {
+                    let _ = sender.output(PageOutput::TakesKeys);
+                }
             }
         }
         self.tell_undo(&sender);

@@ -8,7 +8,7 @@
 //! - [`empty`]: pages without a document.
 //! - [`find_bar`]: the find bar of a page.
 //! - [`dialogs`]: rename, delete, about, shortcuts. [`share`]: links to a document.
-//! - [`named`]: names of widgets for screen readers.
+//! - [`named`]: names of widgets for screen readers. [`keys`]: keys that type.
 //! - [`style`]: colours and sizes; [`contrast`]: letters on the colour of a person.
 
 use std::time::Duration;
@@ -18,6 +18,7 @@ pub mod contrast;
 pub mod dialogs;
 pub mod empty;
 pub mod find_bar;
+pub mod keys;
 pub mod named;
 pub mod people;
 pub mod share;

@@ -6,8 +6,6 @@ use crate::desktop::Desktop;
 fn nobody_hears_of_letters_that_are_still_composed_and_others_do_not_disturb_them() {
     let desktop = Desktop::new("composing");
     let (ana, ben) = (desktop.window("Ana", "notes"), desktop.window("Ben", "notes"));
-    // A window takes no letters until it has the document.
-    ana.wait_says("All changes saved");
     ana.types("caf");
     ben.wait_text("caf");
     ana.wait_says("All changes saved");

@@ -7,7 +7,7 @@
 //! - [`sight`]: the view of assistive technologies on a window.
 //! - [`together`]: people who write one text. [`sheets`]: people who fill one sheet.
 //! - [`budget`]: two people who keep the budget of one household. [`invoice`]: two windows and a browser.
-//! - [`composing`]: letters that need several keys.
+//! - [`composing`]: letters that need several keys. [`type_ahead`]: keys that come before the document.
 //! - [`outages`]: services and windows that stop or die. [`kills`]: everything is killed at once.
 //! - [`documents`]: the list of documents. [`sharing`]: links, and people who may only read.
 //! - [`browsers`]: people in browsers, who write with somebody at a window.
@@ -32,3 +32,4 @@ mod sight;
 mod snapshots;
 mod start;
 mod together;
+mod type_ahead;

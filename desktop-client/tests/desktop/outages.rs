@@ -8,8 +8,6 @@ const OFFLINE: &str = "You are offline. Your edits are kept and will merge when 
 fn edits_made_while_the_service_is_dead_merge_when_it_is_back() {
     let mut desktop = Desktop::new("dead-service");
     let (ana, ben) = (desktop.window("Ana", "notes"), desktop.window("Ben", "notes"));
-    // A window takes no letters until it has the document.
-    ana.wait_says("All changes saved");
     ana.types("one");
     ben.wait_text("one");
     ana.wait_says("All changes saved");
@@ -47,8 +45,6 @@ fn a_service_that_stands_still_is_noticed() {
 fn unsaved_edits_survive_the_death_of_their_window() {
     let mut desktop = Desktop::new("dead-window");
     let ana = desktop.window("Ana", "notes");
-    // A window takes no letters until it has the document.
-    ana.wait_says("All changes saved");
     ana.types("saved ");
     ana.wait_text("saved ");
     ana.wait_says("All changes saved");

@@ -24,7 +24,7 @@ use super::{Binding, BindingEvent};
 /// Longest time for which the window waits for an edit. It is short enough that no frame is late.
 const PATIENCE: Duration = Duration::from_millis(8);
 
-const MOVED: &str = "The cells have moved meanwhile, so this was not done. Please do it again.";
+pub(super) const MOVED: &str = "The cells have moved meanwhile, so this was not done. Please do it again.";
 
 pub(super) const NOT_DONE: &str = "You may not change this sheet any more, so your last action was not done.";
 
@@ -210,7 +210,7 @@ impl Binding {
         number
     }
 
-    /// Acts on something that another program sends. Further edits wait for it, because they come later. If
+    /// Acts on something that another program or thread sends. Further edits wait for it, because they come later. If
     /// the window cannot wait, it is done after them. The document must not be away, and `sent` must have a
     /// deadline.
     pub(super) fn expect<T: 'static>(

@@ -55,6 +55,26 @@ fn what_people_do_meanwhile_is_done_in_order_afterwards() {
 }
 
 #[test]
+fn a_sort_waits_for_the_edit_of_a_colleague_and_for_its_values() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.types("A1", "3");
+        fixture.types("A2", "1");
+        fixture.tells();
+        let held = hold(&fixture);
+        fixture.ben_types("A3", "=SUMPRODUCT(SEQUENCE(50000)*0)+2");
+        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 2));
+        fixture.hears();
+        fixture.binding.sort_by_active(false);
+        fixture.types("C1", "later");
+        ends(&fixture, held);
+        fixture.computes();
+        assert_eq!(["A3", "A4", "A5", "C3"].map(|cell| fixture.text(cell)), ["1", "2", "3", "later"]);
+        assert_eq!(fixture.told(), [""; 0]);
+    });
+}
+
+#[test]
 fn cells_that_have_moved_meanwhile_are_left_alone() {
     on_display(|| {
         let fixture = Fixture::new();

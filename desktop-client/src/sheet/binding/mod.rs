@@ -16,7 +16,7 @@
 //! - [`menu`]: the menu of cells and headers. [`tools`]: the toolbar. [`names`]: goes to cells, and names
 //!   them.
 //! - [`tables`]: sorts, filters, fills, freezes and moves. [`charts`]: the charts over the grid.
-//! - [`outline`]: groups of rows and columns.
+//! - [`values`]: waits for the values of formulas. [`outline`]: groups of rows and columns.
 //! - [`notes`]: notes on cells, and lists to choose from.
 //! - [`find`]: search for cells by their shown text, and replacement.
 //! - [`others`]: the person's own selection for the others, and the selections of others.
@@ -71,6 +71,7 @@ mod summary;
 mod tables;
 mod tools;
 mod typing;
+mod values;
 
 use away::{Away, Places};
 use charts::Charts;
@@ -289,6 +290,11 @@ impl Binding {
     /// Returns two flags: undo is possible, redo is possible.
     pub(super) fn undo_state(&self) -> (bool, bool) {
         if self.editable.get() { self.replica.borrow().undo_state() } else { (false, false) }
+    }
+
+    /// Returns true while the first content is read.
+    pub(super) fn is_opening(&self) -> bool {
+        self.is_opening.get()
     }
 
     /// Gives the keyboard focus to the grid.

@@ -1,8 +1,6 @@
 //! What people do with tables: sort, filter, continue cells, freeze and move lines.
 
 use std::rc::Rc;
-use std::sync::Arc;
-use std::time::Duration;
 
 use gtk::prelude::*;
 use gtk::{gdk, gio};
@@ -22,8 +20,6 @@ use crate::sheet::grid::{GridEvent, LinesEvent, Part, Shown};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
 
-/// Longest time for which the window waits for the values of formulas, before it sorts by them.
-const VALUES_WAIT: Duration = Duration::from_millis(250);
 /// Sizes that fitting gives a column, pixels.
 const WIDTH_MIN: f64 = 24.0;
 const WIDTH_MAX: f64 = 1_000.0;
@@ -36,7 +32,7 @@ type Act = fn(&Rc<Binding>);
 pub(super) const ACTIONS: [(&str, &str, Act); 16] = [
     ("sort-up", "Sort _A to Z", |binding| binding.sort_by_active(false)),
     ("sort-down", "Sort _Z to A", |binding| binding.sort_by_active(true)),
-    ("sort", "_Sort by Several Columns…", |binding| binding.ask_sort()),
+    ("sort", "_Sort by Several Columns…", |binding| binding.with_table(Binding::ask_sort)),
     ("filter", "_Filter On or Off", |binding| binding.refilter(FilterChange::Toggle(binding.selection()))),
     ("insert-rows-below", "Insert Rows _Below", |binding| binding.insert_after(Axis::Row)),
     ("insert-cols-after", "Insert Columns _After", |binding| binding.insert_after(Axis::Col)),
@@ -109,7 +105,7 @@ impl Binding {
             LinesEvent::Fit(Part::ColumnBorder(col)) => self.fit_cols(col, 1),
             LinesEvent::Fit(_) => {}
             LinesEvent::Filter => self.refilter(FilterChange::Toggle(self.selection())),
-            LinesEvent::OpenFilter(col) => self.open_filter(col),
+            LinesEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
         }
     }
 
@@ -194,37 +190,21 @@ impl Binding {
 
     // Sorting
 
-    /// The values of all formulas, or `None` if they take too long. The person is told so.
-    fn settled_values(&self) -> Option<Arc<Values>> {
-        if self.is_away() {
-            // The rows would be sorted by what was in them before.
-            let words = "The sheet is still being changed. Try again in a moment.";
-            (self.report)(BindingEvent::Message(words.into()));
-            return None;
-        }
-        let calculator = self.calculator.borrow();
-        let values = calculator.as_ref().map_or_else(|| Some(Arc::default()), |one| one.wait(VALUES_WAIT));
-        if values.is_none() {
-            let words = "Formulas are still being computed. Try again in a moment.";
-            (self.report)(BindingEvent::Message(words.into()));
-        }
-        values
-    }
-
-    /// The table of the selected cells, with the values in it.
-    fn table(&self) -> Option<(Region, Arc<Values>)> {
-        let (values, selection) = (self.settled_values()?, self.selection());
-        let region = self.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten();
-        if region.is_none() {
-            (self.report)(BindingEvent::Message("There is no table here.".into()));
-        }
-        Some((region?, values))
+    /// Acts on the table of the selected cells, when its values are computed.
+    fn with_table(self: &Rc<Self>, act: impl FnOnce(&Rc<Binding>, &Values, Region, Selection) + 'static) {
+        self.with_values(self.selection(), |binding, values, selection| {
+            match binding.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() {
+                Some(region) => act(binding, values, region, selection),
+                None => (binding.report)(BindingEvent::Message("There is no table here.".into())),
+            }
+        });
     }
 
     pub(super) fn sort_by_active(self: &Rc<Self>, descending: bool) {
-        let Some((region, values)) = self.table() else { return };
-        let col = self.selection().active.col.clamp(region.area.first_col, region.area.last_col);
-        self.sort(region, &values, &[SortKey { col, descending }]);
+        self.with_table(move |binding, values, region, selection| {
+            let col = selection.active.col.clamp(region.area.first_col, region.area.last_col);
+            binding.sort(region, values, &[SortKey { col, descending }]);
+        });
     }
 
     fn sort(self: &Rc<Self>, region: Region, values: &Values, keys: &[SortKey]) {
@@ -233,9 +213,8 @@ impl Binding {
         self.act(&Action::Arrange(data, order.unwrap_or_default()));
     }
 
-    fn ask_sort(self: &Rc<Self>) {
-        let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
-        let (Some(window), Some((region, values))) = (window, self.table()) else { return };
+    fn ask_sort(self: &Rc<Self>, values: &Values, region: Region, selection: Selection) {
+        let Some(window) = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>() else { return };
         let Area { first_row, first_col, last_col, .. } = region.area;
         let letters: Vec<String> =
             (first_col..=last_col).map(|col| format!("Column {}", column_name(col))).collect();
@@ -247,18 +226,17 @@ impl Binding {
             let names = letters.iter().zip(first_col..);
             names.map(|(letter, col)| name(sheet, col).unwrap_or_else(|| letter.clone())).collect()
         });
-        let chosen = self.selection().active.col.clamp(first_col, last_col) - first_col;
+        let chosen = selection.active.col.clamp(first_col, last_col) - first_col;
         let names = [names.unwrap_or_default(), letters];
         let binding = Rc::downgrade(self);
         sort_dialog::open(
             &window,
             SortTable { names, first_col, chosen, header: region.header },
             move |header, keys| {
-                if let Some(binding) = binding.upgrade()
-                    && let Some((now, values)) = binding.table()
-                {
-                    binding.sort(Region { header, ..now }, &values, &keys);
-                }
+                let Some(binding) = binding.upgrade() else { return };
+                binding.with_table(move |binding, values, now, _| {
+                    binding.sort(Region { header, ..now }, values, &keys);
+                });
             },
         );
     }
@@ -266,7 +244,29 @@ impl Binding {
     // The filter
 
     pub(super) fn refilter(self: &Rc<Self>, change: FilterChange) {
-        let Some(values) = self.settled_values() else { return };
+        let cells = match change {
+            FilterChange::Toggle(selection) => selection,
+            FilterChange::Set(col, ..) => self.cell_in(col),
+            FilterChange::Again | FilterChange::ShowAll => self.selection(),
+        };
+        self.with_values(cells, |binding, values, cells| {
+            let change = match change {
+                FilterChange::Toggle(_) => FilterChange::Toggle(cells),
+                FilterChange::Set(_, condition, for_all) => {
+                    FilterChange::Set(cells.active.col, condition, for_all)
+                }
+                other => other,
+            };
+            binding.change_filter(values, change);
+        });
+    }
+
+    /// The cell of a column in the active row.
+    fn cell_in(&self, col: usize) -> Selection {
+        Selection::cell(Position { col, ..self.selection().active })
+    }
+
+    fn change_filter(self: &Rc<Self>, values: &Values, change: FilterChange) {
         let next = self.with_sheet(|_, sheet| values.refilter(sheet, change)).flatten();
         let Some(next) = next else {
             return (self.report)(BindingEvent::Message("There is no table here.".into()));
@@ -289,8 +289,8 @@ impl Binding {
         (self.report)(BindingEvent::Changed);
     }
 
-    fn open_filter(self: &Rc<Self>, col: usize) {
-        let Some(values) = self.settled_values() else { return };
+    fn open_filter(self: &Rc<Self>, values: &Values, cell: Selection) {
+        let col = cell.active.col;
         let locale = self.replica.borrow().workbook().input_context().locale;
         let limit = |number: f64| shared::document::sheet::format::show(number, None, &locale);
         let read = |sheet: &Sheet| {

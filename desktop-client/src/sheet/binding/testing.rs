@@ -119,7 +119,16 @@ impl Fixture {
 
     /// Ana types on at the caret.
     pub(super) fn types_on(&self, text: &str) {
-        text.chars().for_each(|letter| self.binding.take_letter(letter));
+        if !self.binding.parts.editor.is_editing() {
+            self.does(GridEvent::Edit(Some(String::new())));
+        }
+        self.binding.focus_typing();
+        let entry = self.binding.typed_into();
+        for letter in text.chars() {
+            let mut caret = entry.position();
+            entry.insert_text(letter.encode_utf8(&mut [0; 4]), &mut caret);
+            entry.set_position(caret);
+        }
     }
 
     /// Ana clicks at cells. Returns true if they went into the formula that she types.

@@ -47,16 +47,12 @@ impl Binding {
         self.show_formula();
     }
 
-    /// Takes a letter that no widget took.
-    pub(in crate::sheet) fn take_letter(self: &Rc<Self>, letter: char) {
+    /// Gives the keyboard focus to the open cell, or else to the grid.
+    pub(in crate::sheet) fn focus_typing(&self) {
         if self.parts.editor.is_editing() {
-            let entry = self.typed_into();
-            entry.grab_focus_without_selecting();
-            let mut caret = entry.position();
-            entry.insert_text(letter.encode_utf8(&mut [0; 4]), &mut caret);
-            entry.set_position(caret);
+            self.typed_into().grab_focus_without_selecting();
         } else {
-            self.begin_typing(Some(letter.encode_utf8(&mut [0; 4])));
+            self.focus();
         }
     }
 

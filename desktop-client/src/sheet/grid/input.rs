@@ -12,6 +12,7 @@ use super::model::{Model, ROW_HEIGHT};
 use super::{Grid, GridEvent, LinesEvent, marks};
 use crate::sheet::selection::{Direction, Position, Selection, Step};
 use crate::sheet::tools::ToolEvent;
+use crate::ui::keys::types;
 
 /// Purpose of the current drag.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
@@ -46,8 +47,9 @@ pub(super) fn attach(grid: &Grid) {
         grid,
         #[upgrade_or]
         glib::Propagation::Proceed,
-        move |_, key, code, modifiers| if formats(&grid, key, code, modifiers)
+        move |keys, key, code, modifiers| if formats(&grid, key, code, modifiers)
             || pressed(&grid, key, modifiers)
+            || types(key, modifiers) && pass_to_editor(&grid, keys)
         {
             glib::Propagation::Stop
         } else {
@@ -383,13 +385,18 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
             select_still(grid, grid.read(|model| whole(model, key, control)));
             return true;
         }
-        (key, false) => match key.to_unicode() {
-            Some(character) if !character.is_control() => GridEvent::Edit(Some(character.to_string())),
-            _ => return false,
-        },
         _ => return false,
     };
     grid.imp().report(event);
+    true
+}
+
+/// Opens the editor of the cell, and gives it the current key. Only an entry knows dead keys and input methods.
+fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
+    grid.imp().report(GridEvent::Edit(Some(String::new())));
+    if let Some(entry) = grid.root().and_then(|root| root.focus()).filter(|focus| focus.is::<gtk::Text>()) {
+        keys.forward(&entry);
+    }
     true
 }
 
