@@ -169,8 +169,6 @@ const requests = {
     await ana.keyboard.press('Shift+ArrowDown')
     await ana.keyboard.press('Control+g')
     await ana.keyboard.type('Parts\n')
-    // The page offers a name only when the service has told of it.
-    await saved(ana)
     await goTo(ana, 'H1')
     await ana.keyboard.type('=SUM(par')
     await ana.keyboard.press('Tab')
@@ -195,8 +193,6 @@ const requests = {
     await ana.getByRole('menuitem', { name: 'Drop-down list' }).click()
     await ana.keyboard.type('oak, beech\n')
     await ana.getByRole('button', { name: 'Choose' }).waitFor()
-    // The grid gets the focus back a moment after the dialog has closed.
-    await cell(ana, 'H2').and(ana.locator(':focus')).waitFor()
     await ana.keyboard.type('pine\n')
     await ana.getByText('only what is in its list').waitFor()
     await ana.keyboard.press('Escape')
@@ -279,8 +275,6 @@ const requests = {
       await ana.keyboard.press('Tab')
       await ana.keyboard.type(`${age}\n`)
     }
-    // The service refuses to sort while it still computes what was typed.
-    await saved(ana)
     await goTo(ana, 'E12')
     await ana.keyboard.press('Shift+F10')
     await ana.getByRole('menuitem', { name: 'Sort and filter' }).click()

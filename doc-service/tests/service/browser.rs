@@ -61,3 +61,15 @@ fn people_fill_one_sheet_together_in_the_browser() {
     assert!(csv.contains("40,Ben again!"), "{csv}");
     assert_eq!(people.ask("faults", json!({})), json!([]));
 }
+
+#[test]
+fn a_fast_typist_loses_no_key_and_changes_no_other_cell_while_the_service_does_not_answer() {
+    let stage = Stage::ours();
+    let created = json!({ "kind": "sheet", "title": "Quick", "id": "quick" });
+    assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
+    let mut ana = Yjs::run(&["typing.mjs", &stage.address()]);
+    let mut does = |step: &str| drop(ana.ask(step, json!({})));
+    ["beginText", "formatText", "beginSheet", "editContent", "typeAhead"].into_iter().for_each(&mut does);
+    ["useTools", "composeInCells", "getBack"].into_iter().for_each(&mut does);
+    assert_eq!(ana.ask("faults", json!({})), json!([]));
+}

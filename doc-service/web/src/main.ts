@@ -4,7 +4,8 @@
 // - `text/`, `sheet/`: the documents themselves. Each is loaded when the first one is opened.
 // - `session.ts`: who is at this page, and the state that a document reports.
 // - `api.ts`, `access.ts`, `tokens.ts`: requests to the service, and rights.
-// - `ui/`: parts of the page that know no document. `words/`: all words, in English and Spanish.
+// - `ui/`: parts of the page that know no document, such as type-ahead.
+// - `words/`: all words, in English and Spanish.
 
 import { documentAt } from './address'
 import { showDocument } from './document/page'

@@ -38,10 +38,11 @@ impl Live {
             changed = edit.changed_cells();
             Ok(edit)
         })?;
-        if let Some(viewer) = self.viewers.get_mut(&from)
-            && matches!(action, Action::Replace(_))
-        {
-            viewer.stale.replaced = Some([changed, hidden]);
+        match (self.viewers.get_mut(&from), &action) {
+            (Some(viewer), Action::Replace(_)) => viewer.stale.replaced = Some([changed, hidden]),
+            // The browser shows the typed text until it hears of the cell, also if nothing has changed.
+            (Some(viewer), Action::Type(at, _)) if *viewer.sheet == *sheet => viewer.touch(*at),
+            _ => {}
         }
         if let Some(viewer) = self.viewers.get_mut(&from).filter(|_| lost > 0) {
             viewer.tell(Note { n: 0, code: "emptied", words: format!("{lost} cells were emptied") });

@@ -12,14 +12,12 @@ import { icon } from '../ui/icons'
 import { menuButton } from '../ui/menu'
 import { words } from '../words'
 import { askToDelete, create, downloads, rename } from './actions'
+import { Keyboard } from './keyboard'
 import { People } from './people'
 import { StatusLine, isOnlyHere } from './status'
 
 /** Time between two looks at the title, which others may change. */
 const TITLE_EVERY_MS = 15_000
-
-/** Where people write in a document: in a text, or in an element that a sheet marks so. */
-const WRITING = '[contenteditable=true], [data-writing]'
 
 /** Set by the list when it has made a document. Its title is the first thing to write. */
 export const NEW = 'new'
@@ -31,6 +29,7 @@ export async function showDocument (id: string): Promise<void> {
   const header = h('header', { class: 'bar' }, back, h('span', { class: 'title' }, id))
   fill(document.body, header, main)
   document.title = id
+  const keyboard = new Keyboard()
   let rights: Access
   let info: DocumentInfo
   try {
@@ -40,14 +39,15 @@ export async function showDocument (id: string): Promise<void> {
     // The first question may have gone out with a token that has ended.
     info = first ?? await ask()
   } catch (error) {
+    keyboard.close()
     return showFailure(main, id, error as RequestError)
   }
   const status = new StatusLine()
   const me = session(id, rights, change => status.report(change))
   const people = new People(me)
   status.changed = ({ people: present }) => people.show(present)
-  const root = h('div', { class: 'content' })
-  const title = titleField(info, me, root)
+  const { root } = keyboard
+  const title = titleField(info, me, keyboard)
   const share = h('button', { type: 'button', class: 'primary share', 'aria-label': words.share, onclick: () => openShareDialog(info, rights) },
     icon('share'), h('span', {}, words.share))
   const menu = menuButton(words.moreAboutDocument, () => [
@@ -71,12 +71,12 @@ export async function showDocument (id: string): Promise<void> {
   document.body.append(status.element)
   // The browser asks before it closes the tab.
   addEventListener('beforeunload', event => { if (isOnlyHere(status.status)) event.preventDefault() })
-  const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
-  kind.open(root, info, me)
   if (recall(NEW, 'sessionStorage') === id) {
     keep(NEW, null, 'sessionStorage')
-    choose(title)
+    keyboard.beginIn(title)
   }
+  const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
+  kind.open(root, info, me)
 }
 
 /** Puts the keyboard into a field, so that the next letter replaces its text. */
@@ -86,7 +86,7 @@ function choose (field: HTMLInputElement): void {
 }
 
 /** The title, which can be changed where it stands. */
-function titleField (info: DocumentInfo, me: Session, root: HTMLElement): HTMLInputElement {
+function titleField (info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLInputElement {
   const field = h('input', {
     class: 'title', type: 'text', maxlength: 250, autocomplete: 'off', spellcheck: 'false', 'aria-label': words.title,
     readonly: !me.canWrite
@@ -95,7 +95,7 @@ function titleField (info: DocumentInfo, me: Session, root: HTMLElement): HTMLIn
     info.title = title
     field.value = title
     document.title = `${title} – RustiDocs`
-    root.dispatchEvent(new Event('retitled'))
+    keyboard.root.dispatchEvent(new Event('retitled'))
   }
   show(info.title)
   field.addEventListener('change', () => {
@@ -109,11 +109,12 @@ function titleField (info: DocumentInfo, me: Session, root: HTMLElement): HTMLIn
     })
   })
   field.addEventListener('keydown', event => {
+    if (event.isComposing) return
     if (event.key === 'Escape') field.value = info.title
     if (event.key !== 'Enter' && event.key !== 'Escape') return
     event.preventDefault()
     field.blur()
-    root.querySelector<HTMLElement>(WRITING)?.focus()
+    keyboard.focus()
   })
   const look = async (): Promise<void> => {
     if (document.hidden || document.activeElement === field) return

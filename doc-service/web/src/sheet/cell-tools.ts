@@ -21,15 +21,13 @@ interface Page {
   /** Asks the service for the cells with a name. */
   find: (name: string) => void
   say: (text: string) => void
+  /** Runs something when the service has told about the active cell. */
+  whenKnown: (run: () => void) => void
 }
 
 /** These tools, for one page. */
 export class CellTools {
   private readonly notes: Notes
-  /** The active cell, as the service knows it. */
-  private content: Frame['content']
-  /** A cell whose list the person wants to see. The service has not answered yet if it has one. */
-  private awaited: string | null = null
   private readonly arrow = h('button', {
     type: 'button', class: 'cell-arrow', tabindex: -1, hidden: true, 'aria-label': words.grid.choose, title: `${words.grid.choose} (Alt+↓)`,
     onpointerdown: event => { event.preventDefault(); event.stopPropagation() }, onclick: () => this.choose()
@@ -40,15 +38,9 @@ export class CellTools {
     page.grid.sheet.append(this.arrow)
   }
 
-  take ({ view, cell_notes: notes, content }: Frame): void {
+  take ({ view, cell_notes: notes }: Frame): void {
     if (view !== undefined || notes !== undefined) this.notes.take(notes ?? [])
-    this.content = content ?? this.content
     this.draw()
-    if (this.awaited !== null && this.known !== undefined) {
-      const isSame = this.awaited === String(this.page.model.selection.active)
-      this.awaited = null
-      if (isSame) this.choose()
-    }
   }
 
   /** Follows the grid. */
@@ -68,9 +60,8 @@ export class CellTools {
   pressed ({ key, altKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
     if (!altKey) return false
     const isAlone = key === 'ArrowDown' && !ctrlKey && !metaKey
-    if (isAlone && this.known === undefined) this.awaited = String(this.page.model.selection.active)
-    else if (isAlone && this.choices !== undefined) this.choose()
-    else if (key.toLowerCase() === 'c' && (ctrlKey || metaKey)) this.note()
+    if (isAlone) this.page.whenKnown(() => this.choose())
+    else if (key.toLowerCase() === 'c' && (ctrlKey || metaKey)) this.page.whenKnown(() => this.note())
     else return false
     return true
   }
@@ -91,31 +82,25 @@ export class CellTools {
     }) }
     if (!canWrite()) return [names]
     return [
-      { label: words.grid.note, keys: `${words.ctrl}+Alt+C`, run: () => this.note() },
+      { label: words.grid.note, keys: `${words.ctrl}+Alt+C`, run: () => this.page.whenKnown(() => this.note()) },
       { label: words.grid.deleteNotes, run: () => { act({ do: 'delete_notes', sheet: model.view.sheet, area: model.area() }) } },
-      { label: words.grid.choices, run: () => this.askChoices() },
+      { label: words.grid.choices, run: () => this.page.whenKnown(() => this.askChoices()) },
       names
     ]
-  }
-
-  /** What the service said about the active cell, if it is still that one. */
-  private get known (): Frame['content'] {
-    const { view, selection } = this.page.model
-    const { content } = this
-    return content?.sheet === view.sheet && String(content.at) === String(selection.active) ? content : undefined
   }
 
   /** The list of the active cell. In the header of a filter, the filter is opened instead. */
   private get choices (): Choices | undefined {
     const { filter, selection: { active: [row, col] } } = this.page.model
     const isHeader = filter?.row === row && col >= filter.cols[0] && col <= filter.cols[1]
-    return isHeader ? undefined : this.known?.choices
+    return isHeader ? undefined : this.page.model.known?.choices
   }
 
   private note (): void {
-    const { model, canWrite, act, name } = this.page
+    const { model, canWrite, act, name, say } = this.page
+    if (model.known === undefined) return say(words.grid.notOffline)
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
-    if (canWrite()) this.notes.edit(name(), this.known?.note ?? '', text => { act({ do: 'note', sheet, at, text }) })
+    if (canWrite()) this.notes.edit(name(), model.known.note ?? '', text => { act({ do: 'note', sheet, at, text }) })
   }
 
   private choose (): void {
@@ -129,17 +114,16 @@ export class CellTools {
   }
 
   private askChoices (): void {
-    const { model, grid, act } = this.page
-    const known = this.known?.choices
+    const { model, act } = this.page
+    const known = model.known?.choices
     const [sheet, area] = [model.view.sheet, model.area()]
     const source = h('input', { type: 'text', value: known?.source ?? '', autocomplete: 'off', autofocus: true, placeholder: words.grid.choicesExample })
     const strict = h('input', { type: 'checkbox', checked: known?.strict ?? true })
-    const dialog = openDialog(words.grid.choices, [
+    openDialog(words.grid.choices, [
       h('label', { class: 'field' }, words.grid.choicesHint, source), h('label', { class: 'choice' }, strict, words.grid.strict)
     ], {
       label: words.grid.apply,
       run: async () => { act({ do: 'choices', sheet, area, source: source.value, strict: strict.checked }) }
     })
-    dialog.addEventListener('close', () => grid.focus())
   }
 }

@@ -70,7 +70,7 @@ export const withPlainLineEnds = (text: string): string => text.replaceAll('\r\n
 
 /** Listens to copy, cut and paste. `isOurs` tells if they are for the grid. Returns how to stop. */
 export function onClipboard (
-  isOurs: (target: EventTarget | null) => boolean, copy: (cut: boolean) => void, paste: (text: string, html: string) => void
+  isOurs: (target: EventTarget | null) => boolean, copy: (cut: boolean) => void, paste: (forms: Forms, at: number) => void
 ): () => void {
   const copied = (event: ClipboardEvent): void => {
     if (!isOurs(event.target)) return
@@ -80,7 +80,7 @@ export function onClipboard (
   const pasted = (event: ClipboardEvent): void => {
     if (!isOurs(event.target) || event.clipboardData === null) return
     event.preventDefault()
-    paste(event.clipboardData.getData('text/plain'), event.clipboardData.getData('text/html'))
+    paste({ text: event.clipboardData.getData('text/plain'), html: event.clipboardData.getData('text/html') }, event.timeStamp)
   }
   document.addEventListener('copy', copied)
   document.addEventListener('cut', copied)

@@ -16,11 +16,13 @@ export type Step = 'up' | 'down' | 'left' | 'right' | null
 interface Handlers {
   enter: (target: Target, text: string) => void
   /** The edit has ended with this key. */
-  ended: (step: Step, key: string) => void
+  ended: (target: Target, step: Step, key: string) => void
   /** An arrow points at the next cell for the formula. */
   pointOn: (way: NonNullable<Step>, extend: boolean) => void
   /** Changes the `$` of the reference at the caret. */
   turnDollars: (text: string, caret: number) => [string, number] | null
+  /** The person is in the formula bar, which does not have the content of the cell yet. */
+  needsContent: () => void
   /** The field must be placed anew. */
   resized: () => void
 }
@@ -35,7 +37,10 @@ export class Editor {
   /** `replace`: the person typed over the cell, and arrows enter the text. `change`: arrows move the caret. */
   private mode: 'idle' | 'replace' | 'change' = 'idle'
   private target: Target | null = null
-  private offered = ''
+  /** The content of the cell. `null` until it is known. */
+  private offered: string | null = null
+  /** True if an edit in the bar began before the content was known. */
+  private isEarly = false
   /** The reference that was last made by pointing at cells. */
   private pointed: { start: number, end: number, cells: Selection } | null = null
   private canWrite = false
@@ -49,7 +54,12 @@ export class Editor {
       field.addEventListener('click', () => this.moved(field))
       field.addEventListener('blur', () => this.help.hide())
     }
-    this.bar.addEventListener('focus', () => { if (this.mode === 'idle' && this.canWrite) this.start('change') })
+    this.bar.addEventListener('focus', () => {
+      if (this.isEditing || !this.canWrite) return
+      this.start('change')
+      this.isEarly = this.offered === null
+      if (this.isEarly) this.on.needsContent()
+    })
     this.bar.readOnly = true
   }
 
@@ -67,12 +77,19 @@ export class Editor {
     this.bar.readOnly = !canWrite
   }
 
-  /** Shows the content of the active cell, unless one is being edited. */
-  show (target: Target | null, text: string): void {
-    if (this.isEditing) return
+  /** Shows the content of the active cell, unless one is being edited. `null` if it is not known yet. */
+  show (target: Target | null, text: string | null): void {
+    if (this.isEditing && (!this.isEarly || text === null)) return
+    // Only an input method can have written there meanwhile.
+    this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
+    this.isEarly = false
     this.target = target
     this.offered = text
-    this.set(text)
+  }
+
+  /** Gives the focus to the open field. */
+  focus (): void {
+    this.focused.focus()
   }
 
   /** Begins to edit. `text` replaces the content of the cell. */
@@ -90,6 +107,7 @@ export class Editor {
   /** Shows a text again that was refused. */
   reopen (target: Target, text: string): void {
     this.target = target
+    this.offered = null
     this.begin(text)
     this.mode = 'change'
   }
@@ -107,20 +125,18 @@ export class Editor {
 
   /** Enters the text, and moves the selection. */
   enter (step: Step = null, key = ''): void {
-    if (!this.isEditing) return
+    if (!this.isEditing || this.target === null) return
     const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
     this.stop()
     // If nothing was changed, the changes of others stay. A text can look like a typed number and is another
     // content, so what was typed anew always counts.
-    if (target !== null && (isNew || text !== this.offered)) this.on.enter(target, text)
-    this.offered = text
-    this.on.ended(step, key)
+    if (isNew || text !== (this.offered ?? '')) this.on.enter(target, text)
+    this.on.ended(target, step, key)
   }
 
   cancel (): void {
     this.stop()
-    this.set(this.offered)
-    this.on.ended(null, '')
+    if (this.target !== null) this.on.ended(this.target, null, '')
   }
 
   /** True if a click at a cell puts the cell into the formula. */
@@ -167,13 +183,14 @@ export class Editor {
 
   private stop (): void {
     this.mode = 'idle'
+    this.isEarly = false
     this.pointed = null
     this.field.hidden = true
     this.help.hide()
   }
 
   private set (text: string): void {
-    this.bar.value = this.field.value = text
+    if (this.bar.value !== text || this.field.value !== text) this.bar.value = this.field.value = text
   }
 
   private typed (field: HTMLTextAreaElement): void {

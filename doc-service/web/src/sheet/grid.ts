@@ -1,6 +1,7 @@
 // The grid: only the visible cells are in the page. It is an ARIA grid, and its active cell has the focus.
 
-import { h, setAttribute } from '../ui/dom'
+import { h, isTouch, setAttribute } from '../ui/dom'
+import { setKeyTarget } from '../ui/type-ahead'
 import { words } from '../words'
 import { dress } from './cell'
 import { Marks } from './marks'
@@ -54,6 +55,12 @@ export class Grid {
   private readonly marks: Marks
   /** Without it, a sheet that is not there yet would look like an empty one. */
   private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, words.opening)
+  /** Has the focus while the active cell is not drawn. */
+  private readonly standIn = h('span', { class: 'unseen', tabindex: -1 })
+  /** True if the active cell takes text. */
+  canWrite = false
+  /** False if a phone is to show no keyboard: a tap only selects. */
+  hasKeyboard = !isTouch
   private rows = new Map<number, Row>()
   private drawn: Rectangle = { top: 0, bottom: -1, left: 0, right: -1 }
   /** Rows and columns to which the page scrolls. */
@@ -72,7 +79,9 @@ export class Grid {
       'aria-description': words.grid.leaveHint
     }, this.head)
     this.sheet = h('div', { class: 'grid-sheet' }, this.table, ...this.marks.elements)
-    this.element = h('div', { class: 'grid', tabindex: -1, onscroll: () => this.draw() }, this.sheet, this.opening)
+    this.element = h('div', { class: 'grid', tabindex: -1, onscroll: () => this.draw() }, this.sheet, this.opening, this.standIn)
+    this.element.addEventListener('pointerdown', event => { this.hasKeyboard = event.pointerType !== 'touch' }, true)
+    this.element.addEventListener('composed', () => this.draw(true))
     new ResizeObserver(() => this.draw(true)).observe(this.element)
   }
 
@@ -210,14 +219,16 @@ export class Grid {
   /** Gives the keyboard focus to the active cell. */
   focus (): void {
     const cell = this.cellElement(this.model.selection.active)
-    const target = cell ?? this.element
+    const target = cell === undefined || cell.hidden ? this.standIn : cell
+    setKeyTarget(target, this.canWrite)
+    setAttribute(target, 'inputmode', !this.hasKeyboard && 'none')
     target.focus({ preventScroll: true })
   }
 
   /** True if a key that is pressed now is for the grid. */
   get hasFocus (): boolean {
     const active = document.activeElement
-    return this.element.contains(active) && active?.tagName !== 'TEXTAREA' && active?.closest('.grid-charts') === null
+    return this.element.contains(active) && active?.matches('textarea') === false && active.closest('.grid-charts') === null
   }
 
   private cellElement ([row, col]: At): HTMLElement | undefined {
@@ -287,7 +298,7 @@ export class Grid {
     setAttribute(this.table, 'aria-rowcount', rows.count + 1)
     setAttribute(this.table, 'aria-colcount', cols.count + 1)
     this.drawSelection()
-    if (hadFocus && document.activeElement !== this.cellElement(this.model.selection.active)) this.focus()
+    if (hadFocus && !this.hasFocus) this.focus()
     this.moved()
   }
 
@@ -295,6 +306,8 @@ export class Grid {
   drawSelection (): void {
     const { selection } = this.model
     const { top, bottom, left, right } = this.model.selected()
+    // The next key may come before the next frame.
+    if (this.hasFocus && this.element.querySelector('[data-composing]') === null) this.focus()
     for (const [row, { element, cells, cols }] of this.rows) {
       const isRow = row >= top && row <= bottom
       element.firstElementChild?.classList.toggle('is-selected', isRow)
@@ -303,6 +316,7 @@ export class Grid {
         const isActive = row === selection.active[0] && col === selection.active[1]
         setAttribute(cell, 'aria-selected', String(isRow && col >= left && col <= right))
         setAttribute(cell, 'tabindex', isActive ? 0 : -1)
+        if (cell !== document.activeElement) setKeyTarget(cell, isActive && this.canWrite && this.hasKeyboard)
       })
     }
     for (const header of this.head.querySelectorAll<HTMLElement>('.grid-col')) {
@@ -353,7 +367,7 @@ export class Grid {
       cell.style.height = isFirst ? `${rows.offset(merged.bottom + 1) - rows.offset(at)}px` : ''
       setAttribute(cell, 'aria-colspan', isFirst && merged.right - col + 1)
       setAttribute(cell, 'aria-rowspan', isFirst && merged.bottom - at + 1)
-      dress(cell, this.model.cell(at, col), width, () => this.room(at, col))
+      if (!cell.hasAttribute('data-composing')) dress(cell, this.model.cell(at, col), width, () => this.room(at, col))
     })
   }
 

@@ -3,7 +3,7 @@
 import { fill, h, setAttribute } from '../ui/dom'
 import { words } from '../words'
 import { parameterAt, placeIn } from './caret'
-import type { FormulaFunction } from './functions'
+import { FUNCTIONS, type FormulaFunction } from './functions'
 import type { ShownName } from './messages'
 
 /** Most names that are offered at once. */
@@ -17,7 +17,6 @@ type Offered = Omit<FormulaFunction, 'parameters'> & { parameters: string[] | nu
 /** A list below the field with the formula. */
 export class FormulaHelp {
   readonly element = h('div', { class: 'formula-help', hidden: true, onpointerdown: event => this.clicked(event) })
-  private functions: FormulaFunction[] | null = null
   private offered: Offered[] = []
   private chosen = 0
   /** Start of the name that is being typed. */
@@ -36,14 +35,6 @@ export class FormulaHelp {
   show (field: HTMLTextAreaElement): void {
     this.field = field
     if (!field.value.startsWith('=')) return this.hide()
-    if (this.functions === null) {
-      // Most people who open a sheet type no formula.
-      void import('./functions').then(({ FUNCTIONS }) => {
-        this.functions = FUNCTIONS
-        if (this.field === field) this.show(field)
-      }).catch(() => {})
-      return
-    }
     if (field.value === this.unwanted) return
     this.unwanted = null
     const before = field.value.slice(0, field.selectionStart)
@@ -53,7 +44,7 @@ export class FormulaHelp {
       const own = this.names().map(({ name, formula }) => ({ name, parameters: null, result: formula.replace('=', '') }))
       // If the name of a cell is complete, Return must enter the formula.
       const isComplete = own.some(({ name }) => name.toUpperCase() === letters)
-      const offered = isComplete ? [] : [...own, ...this.functions].filter(({ name }) => name.toUpperCase().startsWith(letters))
+      const offered = isComplete ? [] : [...own, ...FUNCTIONS].filter(({ name }) => name.toUpperCase().startsWith(letters))
       this.start = start
       if (offered.length > 0) return this.offer(offered.slice(0, OFFERED_MAX))
       // It is a cell among the arguments.
@@ -106,7 +97,7 @@ export class FormulaHelp {
   }
 
   private explain (name: string, argument: number): void {
-    const found = this.functions?.find(one => one.name === name)
+    const found = FUNCTIONS.find(one => one.name === name)
     if (found === undefined) return this.hide()
     this.offered = []
     const { parameters, result } = found

@@ -23,6 +23,8 @@ interface Handlers {
   frame: (frame: Frame) => void
   /** There is a new connection, which knows nothing of this page. */
   connected: () => void
+  /** The connection has ended. Open questions get no answer. */
+  closed: () => void
   /** Actions were lost with the old connection. */
   lost: () => void
 }
@@ -33,6 +35,8 @@ export class SheetLink {
   private timer: ReturnType<typeof setTimeout> | undefined
   private pause = RETRY_MS_MIN
   private made = 0
+  /** Number of the last action that this connection has answered. */
+  private done = 0
   private isClosed = false
   /** Actions that are not saved, oldest first. */
   private unsaved: Array<{ n: number, action: Action }> = []
@@ -45,6 +49,16 @@ export class SheetLink {
   /** True while the service listens. */
   get isOpen (): boolean {
     return this.socket?.readyState === WebSocket.OPEN
+  }
+
+  /** Number of the latest action. */
+  get last (): number {
+    return this.made
+  }
+
+  /** Actions whose outcome the page does not show yet, oldest first. */
+  get unanswered (): Action[] {
+    return this.unsaved.filter(({ n }) => n > this.done).map(({ action }) => action)
   }
 
   /** Sends an action. Without a connection it waits, if it can. Returns false if it cannot. */
@@ -91,6 +105,7 @@ export class SheetLink {
     }
     socket.onclose = ({ code, reason }) => {
       if (this.isClosed) return
+      this.on.closed()
       if (code >= 4400 && code < 4500) {
         this.session.report({ connection: 'ended', reason: reasonToClose(code, reason, this.unsaved.length > 0) })
         return
@@ -114,6 +129,7 @@ export class SheetLink {
   }
 
   private take (frame: Frame): void {
+    this.done = frame.done ?? this.done
     if (frame.saved !== undefined) {
       const saved = frame.saved
       this.unsaved = this.unsaved.filter(({ n }) => n > saved)

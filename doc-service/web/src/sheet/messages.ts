@@ -56,12 +56,16 @@ export type Question =
   | { do: 'go', name: string }
   | { do: 'jump', way: Way, extend: boolean }
   | { do: 'copy', sheet: string, area: Area, cut: boolean, print: boolean }
+  | { do: 'sync', mark: number }
   | TableQuestion | TableAction
 
 /** A visible cell. Without a text it shows nothing. */
 export interface ShownCell {
   at: At
   text?: string
+  /** Its content as it is typed, if that is not `text`. With `long`, it is left out. */
+  typed?: string
+  long?: boolean
   align?: 'center' | 'right'
   number?: boolean
   error?: boolean
@@ -168,5 +172,6 @@ export interface Frame extends TableNews {
   redo?: boolean
   online?: boolean
   notes?: Note[]
+  synced?: number
   copied?: { n: number, text: string, html: string }
 }

@@ -3,7 +3,7 @@
 import { Axis } from './axis'
 import type { ShownRule } from './formatting'
 import { Merges } from './merges'
-import type { Area, At, Cell, Frame, ShownCell, ShownName, ShownPerson, Tab, View } from './messages'
+import type { Action, Area, At, Cell, Frame, Line, ShownCell, ShownName, ShownPerson, Tab, View } from './messages'
 import { placed, type Group } from './outline'
 import type { Preview, ShownFilter } from './table-messages'
 
@@ -17,6 +17,9 @@ const NO_VIEW: View = { sheet: '', row: 0, col: 0, rows: [], cols: [], cells: []
 
 /** Columns of a sheet. A cell's key is its row times this, plus its column. */
 const COLS = 1 << 14
+
+/** Actions that leave the content of all cells as it is. */
+const KEEPING = new Set<Action['do']>(['bold', 'italic', 'underline', 'strike', 'resize', 'note', 'change_chart'])
 
 /** The rectangle between two cells. */
 export function rectangle ({ active, extent }: Selection): Rectangle {
@@ -52,6 +55,8 @@ export class Model {
   filter: ShownFilter | null = null
   /** What a drag is about to do. */
   preview: Preview = {}
+  /** What the service last said about the active cell. */
+  private content: Frame['content']
   private cells = new Map<number, ShownCell>()
 
   /** Takes the news about cells, lines and people. */
@@ -62,6 +67,7 @@ export class Model {
     this.people = frame.people ?? this.people
     this.rules = frame.rules ?? this.rules
     this.color = frame.color ?? this.color
+    this.content = frame.content ?? this.content
     this.frozen = frame.frozen ?? this.frozen
     if (frame.filter !== undefined) this.filter = frame.filter
     if (frame.sizes !== undefined) {
@@ -82,13 +88,47 @@ export class Model {
   /** Shows a cell until the service says what it shows. */
   put (cell: ShownCell): void {
     const key = cell.at[0] * COLS + cell.at[1]
-    if (cell.text === undefined && cell.fill === undefined && cell.borders === undefined) this.cells.delete(key)
+    if ([cell.text, cell.typed, cell.long, cell.fill, cell.borders].every(part => part === undefined)) this.cells.delete(key)
     else this.cells.set(key, cell)
   }
 
   /** What a visible cell shows. */
   cell (row: number, col: number): ShownCell | undefined {
     return this.cells.get(row * COLS + col)
+  }
+
+  /** Selects cells. The service has not told about them yet. */
+  select (selection: Selection): void {
+    this.selection = this.shown(selection)
+    this.content = undefined
+  }
+
+  /** What the service said about the active cell, if it is still that one. */
+  get known (): Frame['content'] {
+    const { content } = this
+    return content?.sheet === this.view.sheet && String(content.at) === String(this.selection.active) ? content : undefined
+  }
+
+  /** The content of the active cell as it is typed, after some actions. `null` if only the service knows it. */
+  typed (unanswered: Action[]): string | null {
+    const { active } = this.selection
+    for (const action of unanswered.toReversed()) {
+      if (action.do !== 'type' && !KEEPING.has(action.do)) return null
+      if (action.do === 'type' && action.sheet === this.view.sheet && String(this.position(action.at)) === String(active)) return action.text
+    }
+    const { text = '', typed = text, long = false } = this.cell(...active) ?? {}
+    const isSeen = this.name(active).every(line => typeof line === 'string')
+    return isSeen && !long ? typed : this.known?.text ?? null
+  }
+
+  /** The current position of a cell. `null` if it is out of view, or gone. */
+  position (cell: Cell): At | null {
+    const { view, frozen, content } = this
+    if (content !== undefined && String(content.cell) === String(cell)) return content.at
+    const find = (line: Line, first: number, seen: string[], fixed: string[]): number =>
+      typeof line === 'number' ? line : seen.includes(line) ? first + seen.indexOf(line) : fixed.indexOf(line)
+    const at: At = [find(cell[0], view.row, view.rows, frozen[0]), find(cell[1], view.col, view.cols, frozen[1])]
+    return at.includes(-1) ? null : at
   }
 
   /** The selected cells. No merged cell is among them only in part. */

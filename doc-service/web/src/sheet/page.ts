@@ -1,36 +1,37 @@
 // The page of a sheet: tools, formula bar, grid and tabs around one connection.
 
 import type { DocumentInfo } from '../api'
-import { person, type Person } from '../person'
 import type { Session } from '../session'
-import { fill, h, isMac, say } from '../ui/dom'
+import { h, isMac } from '../ui/dom'
 import { icon, type IconName } from '../ui/icons'
+import { letterOf, type } from '../ui/keys'
 import { grouped, menuButton, openMenu, type MenuItem } from '../ui/menu'
+import { heldText, inTurn } from '../ui/type-ahead'
 import { words } from '../words'
+import { Answers, isMoving } from './answers'
 import { CellTools } from './cell-tools'
 import { Charts, darkness } from './charts'
-import { onClipboard, readForms, withPlainLineEnds, writeForms, type Forms } from './clipboard'
+import { onClipboard, readForms } from './clipboard'
+import { Copying } from './copying'
 import { Editor, type Step, type Target } from './editor'
-import { explained } from './errors'
 import { FindBar } from './find'
 import type { Restyle } from './formatting'
 import { Grid, selectedLines, wholeLines } from './grid'
 import { jump, moved, next, TabRun } from './keys'
 import { SheetLink } from './link'
 import { menuOf, shortcut } from './menu'
-import type { Action, Area, At, Axis, Frame, Note, Summary } from './messages'
-import { holds, Model, rectangle, type Rectangle, type Selection } from './model'
-import { areaName, cellName, cellNamed } from './names'
-import { tableOf } from './paper'
+import type { Action, At, Axis, Frame, Note, Question } from './messages'
+import { holds, Model, type Rectangle, type Selection } from './model'
+import { nameBox } from './name-box'
+import { areaName, cellName } from './names'
+import { Notice } from './notice'
 import { follow } from './pointer'
 import { References, turnDollars } from './references'
 import { openRules } from './rules'
+import { showPeople, summarize } from './status'
 import { Tables } from './tables'
 import { Tabs } from './tabs'
 import { Tools } from './tools'
-
-/** Time for which a message stays, milliseconds. */
-const NOTE_MS = 6_000
 
 /** Rows and columns that the service tells about, beyond the visible ones. */
 const MARGIN = { rows: 40, cols: 8 }
@@ -46,48 +47,57 @@ export class SheetPage {
   private readonly charts: Charts
   private readonly link: SheetLink
   private readonly tabs: Tabs
-  private readonly nameBox = h('input', { type: 'text', class: 'name-box', 'aria-label': words.grid.goTo, autocomplete: 'off', spellcheck: 'false' })
-  private readonly note = h('div', { class: 'sheet-note', role: 'status', hidden: true })
-  private readonly paper = h('div', { class: 'paper' }, words.grid.printHint(shortcut('P')))
-  private readonly spoken = h('span', { class: 'unseen', role: 'status' })
+  private readonly nameBox = nameBox(this.model, {
+    cell: at => this.select({ active: at, extent: at }, true),
+    name: name => this.cellTools.go(name),
+    focus: () => { this.editor.enter(); this.focus() }
+  })
+
+  private readonly notice = new Notice()
+  private readonly say = this.notice.say
+  private readonly answers = new Answers({
+    isOpen: () => this.link.isOpen, ask: question => this.link.ask(question), say: this.say, unsay: this.notice.unsay
+  })
+
+  private readonly copying = new Copying({
+    model: this.model, answers: this.answers, ask: question => this.link.ask(question), act: action => this.act(action), say: this.say
+  })
+
   private readonly undo = this.tool('undo', words.undo, () => this.act({ do: 'undo' }))
   private readonly redo = this.tool('redo', words.redo, () => this.act({ do: 'redo' }))
   private readonly writing = h('div', { class: 'tools' }, this.undo, this.redo)
   private readonly tools = new Tools({
-    restyle: change => this.restyle(change), conditions: () => this.openRules(), focus: () => this.grid.focus()
+    restyle: change => this.restyle(change), conditions: () => inTurn(() => this.openRules()), focus: () => this.focus(),
+    whenKnown: run => this.whenKnown(() => { this.editor.enter(); run() })
   })
   private readonly find = new FindBar({
     find: (query, back, here) => {
       if (this.link.isOpen) this.link.ask({ do: 'find', ...query, back, here })
       else this.say(words.grid.notOffline)
     },
-    replace: (query, text, isAll) => {
+    replace: (query, text, isAll) => inTurn(() => this.answers.wait(() => {
       const at = this.model.name(this.model.selection.active)
       this.act({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...isAll ? {} : { at } })
       if (!isAll) this.link.ask({ do: 'find', ...query, back: false, here: false })
-    },
-    closed: () => this.grid.focus()
+    })),
+    closed: () => { this.focus(); this.answers.wait() }
   })
 
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
   private canWrite = false
-  /** Waits for the forms of copied cells. */
-  private copying: ((forms: Forms) => void) | null = null
-  /** The last typed text, in case it is refused. */
-  private last: { target: Target, text: string } | null = null
+  /** Typed texts without an answer, by the numbers of their actions. The service may refuse them. */
+  private readonly entered = new Map<number, { target: Target, text: string }>()
   private asked: Rectangle | null = null
   /** The sheet that was shown before the connection was lost. */
   private awaited: string | null = null
-  private noteTimer: ReturnType<typeof setTimeout> | undefined
-  /** True if the active cell is to be edited as soon as its content is here. */
-  private wantsEdit = false
   private readonly stops: Array<() => void>
 
-  constructor (root: HTMLElement, document: DocumentInfo, private readonly session: Session) {
+  constructor (private readonly root: HTMLElement, document: DocumentInfo, private readonly session: Session) {
     this.editor = new Editor({
       enter: (target, text) => this.enter(target, text),
-      ended: (step, key) => this.ended(step, key),
+      ended: (target, step, key) => this.ended(target, step, key),
+      needsContent: () => this.withContent(),
       resized: () => this.placeEditor(),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
       turnDollars: (text, caret) => turnDollars(text, caret, this.model)
@@ -97,16 +107,17 @@ export class SheetPage {
     this.references = new References(this.editor, this.model, this.grid)
     this.cellTools = new CellTools({
       model: this.model, grid: this.grid, canWrite: () => this.canWrite, name: () => this.session.name,
-      act: action => this.act(action), find: name => this.link.ask({ do: 'go', name }), say: text => this.say(text)
+      act: action => this.act(action), find: name => this.ask({ do: 'go', name }), say: this.say, whenKnown: run => this.whenKnown(run)
     })
     this.tables = new Tables(this.model, this.grid, {
-      act: action => this.act(action), ask: question => this.link.ask(question), canWrite: () => this.canWrite, menuAt: () => this.placeOfMenu()
+      act: action => this.act(action), ask: question => this.ask(question), canWrite: () => this.canWrite, menuAt: () => this.placeOfMenu()
     })
     this.charts = new Charts(this.grid, this.model, { act: action => this.act(action), entered: () => this.editor.enter() })
     // The editor lies over everything else.
     this.grid.sheet.append(this.editor.field)
     this.tabs = new Tabs({
-      show: sheet => this.show(sheet),
+      show: sheet => inTurn(() => this.show(sheet)),
+      focus: () => inTurn(() => this.focus()),
       add: () => this.act({ do: 'add_sheet' }),
       rename: (sheet, name) => this.act({ do: 'rename_sheet', sheet, name }),
       remove: ({ id, name }) => {
@@ -117,20 +128,21 @@ export class SheetPage {
     const others = h('div', { class: 'tools' }, this.tool('search', words.grid.find, () => this.find.open(this.canWrite)), more)
     const bar = h('div', { class: 'sheet-bar' }, this.nameBox, this.editor.bar, this.writing, others)
     this.parts = [
-      bar, this.tools.element, this.grid.element, this.tables.bar, this.tabs.element, this.note, this.spoken, this.find.element,
-      this.editor.help.element, this.paper
+      bar, this.tools.element, this.grid.element, this.tables.bar, this.tabs.element, this.notice.element, this.copying.spoken, this.find.element,
+      this.editor.help.element, this.copying.paper
     ]
     root.append(...this.parts)
     this.link = new SheetLink(document.id, session, {
       frame: frame => this.take(frame),
       connected: () => { this.tables.restore(); this.introduce() },
+      closed: () => this.answers.closed(),
       lost: () => this.say(words.grid.lost)
     })
     this.stops = [session.onPerson(() => this.tellPerson()), follow(this.grid, this.model, {
-      select: (selection, isPointing) => this.pick(selection, isPointing),
+      select: (selection, isPointing) => inTurn(() => this.pick(selection, isPointing)),
       awaitsCells: () => this.editor.awaitsCells,
-      edit: () => this.edit(null),
-      menu: (x, y) => this.openMenu(x, y),
+      edit: () => inTurn(() => this.edit(null)),
+      menu: (x, y) => inTurn(() => this.openMenu(x, y)),
       resize: (axis, at, pixels) => this.resize(axis, at, pixels),
       lines: this.tables
     })]
@@ -149,7 +161,6 @@ export class SheetPage {
   close (): void {
     this.editor.enter()
     this.stops.forEach(stop => stop())
-    clearTimeout(this.noteTimer)
     this.link.close()
     this.parts.forEach(part => part.remove())
   }
@@ -159,7 +170,7 @@ export class SheetPage {
     const title = `${label} (${shortcut(keys ?? '')})`
     // The grid keeps the focus.
     return h('button', {
-      type: 'button', class: 'tool', 'aria-label': label, title, onpointerdown: event => event.preventDefault(), onclick: run
+      type: 'button', class: 'tool', 'aria-label': label, title, onpointerdown: event => event.preventDefault(), onclick: () => inTurn(run)
     }, icon(name))
   }
 
@@ -174,6 +185,7 @@ export class SheetPage {
     this.asked = null
     this.look(true)
     this.tellSelection()
+    this.answers.wait()
   }
 
   private tellPerson (): void {
@@ -186,6 +198,7 @@ export class SheetPage {
     const before = this.model.view
     const [active] = this.model.area()
     this.model.take(frame)
+    this.followEditor()
     this.cellTools.take(frame)
     if (frame.view !== undefined && frame.view.sheet !== before.sheet) this.turned(before.sheet)
     else if (frame.view !== undefined && String(active) !== String(this.model.area()[0])) this.tellSelection()
@@ -193,24 +206,24 @@ export class SheetPage {
     if (frame.write !== undefined) this.setCanWrite(frame.write)
     if (frame.undo !== undefined) this.undo.disabled = !frame.undo
     if (frame.redo !== undefined) this.redo.disabled = !frame.redo
-    if (frame.content !== undefined) this.showContent(frame.content)
+    this.showContent()
     if (frame.tools !== undefined) this.tools.show(frame.tools)
     if (frame.formats !== undefined) this.tools.setFormats(frame.formats)
-    if (frame.summary ?? frame.view ?? frame.cells) this.summarize(frame.summary)
+    if (frame.summary ?? frame.view ?? frame.cells) summarize(this.session, this.model, frame.summary)
     if (frame.charts !== undefined) this.charts.take(frame.charts)
     if (frame.found !== undefined) this.find.show(frame.found)
     if (frame.replaced !== undefined) this.find.showReplaced(frame.replaced)
-    if (frame.people !== undefined) this.showPeople()
-    if (frame.copied !== undefined) this.copying?.(frame.copied)
+    if (frame.people !== undefined) showPeople(this.session, this.model)
+    this.copying.take(frame)
     this.tables.take(frame)
     frame.notes?.forEach(note => this.refused(note))
+    for (const n of this.entered.keys()) if (n <= (frame.done ?? 0)) this.entered.delete(n)
     if (frame.sheets !== undefined || frame.view !== undefined || frame.write !== undefined) {
       this.tabs.draw(this.model.tabs, this.model.view.sheet, this.canWrite)
     }
     if (frame.view ?? frame.cells ?? frame.sizes ?? frame.used) this.grid.draw(true)
     else if (frame.people !== undefined) this.grid.drawSelection()
-    // People type as soon as they see the cells.
-    if (before.sheet === '' && frame.view !== undefined && document.activeElement === document.body) this.grid.focus()
+    this.answers.take(frame)
   }
 
   /** After a pause, leaves out what comes before the awaited sheet. */
@@ -226,63 +239,66 @@ export class SheetPage {
   /** Another sheet is shown, because the person chose it or somebody deleted the last one. */
   private turned (before: string): void {
     this.asked = null
-    if (before === '') return this.tellSelection()
+    if (before === '') return this.arrived()
     const home = this.editor.isEditing && this.editor.cell?.sheet === this.model.view.sheet ? this.editor.cell.at : undefined
     const active: At = home ?? [0, 0]
     this.select({ active, extent: active }, true)
     this.placeEditor()
   }
 
+  /** Keys have their turn when the service knows how this person writes numbers. */
+  private arrived (): void {
+    this.tellSelection()
+    void this.answers.all().then(() => {
+      if (document.activeElement === document.body) this.focus()
+      this.root.dispatchEvent(new Event('arrived'))
+    })
+  }
+
   private setCanWrite (canWrite: boolean): void {
-    this.canWrite = canWrite
+    this.canWrite = this.grid.canWrite = canWrite
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
     this.writing.hidden = this.tools.element.hidden = !canWrite
     this.session.report({ notice: canWrite ? '' : words.onlyRead })
   }
 
-  private showContent ({ sheet, cell, at, text }: NonNullable<Frame['content']>): void {
-    if (sheet !== this.model.view.sheet || String(at) !== String(this.model.selection.active)) return
-    this.editor.show({ sheet, cell, at }, text)
-    if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(at)
-    if (this.wantsEdit) this.edit(null)
+  /** Shows the content of the active cell in the formula bar. What the cell shows never stands in for it. */
+  private showContent (): void {
+    const { model } = this
+    const { view: { sheet }, selection: { active } } = model
+    this.editor.show({ sheet, cell: model.known?.cell ?? model.name(active), at: active }, model.typed(this.link.unanswered))
+    if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
   }
 
-  /** Sums up the selected cells, or explains the error of a single one. */
-  private summarize (summary?: Summary): void {
-    const { top, bottom, left, right } = rectangle(this.model.selection)
-    if (top === bottom && left === right) {
-      const { error, text = '' } = this.model.cell(top, left) ?? {}
-      return this.session.report({ summary: error === true ? explained(text) : '' })
-    }
-    if (summary === undefined) return
-    const { sum, average, count } = summary
-    const size = `${bottom - top + 1} × ${right - left + 1}`
-    this.session.report({ summary: count === 0 ? size : words.grid.summary(sum, average, count) })
+  /** An open cell takes the selection along when somebody inserts or deletes lines before it. */
+  private followEditor (): void {
+    const { cell, isEditing } = this.editor
+    const at = isEditing && cell?.sheet === this.model.view.sheet ? this.model.position(cell.cell) : null
+    if (cell === null || at === null || String(at) === String(cell.at)) return
+    cell.at = at
+    this.select({ active: at, extent: at }, false)
   }
 
-  private showPeople (): void {
-    const { name, color } = this.session
-    const everybody = [{ name, color: this.model.color ?? color }, ...this.model.people].map(one => person(one.name, one.color))
-    const once = new Map<string, Person>(everybody.map(one => [`${one.color} ${one.name}`, one]))
-    this.session.report({ people: [...once.values()] })
-  }
-
-  private refused ({ code, words: reason }: Note): void {
+  private refused ({ n, code, words: reason }: Note): void {
     const known = words.grid.refusals as Record<string, string>
     if (code === 'torn') return this.say(words.grid.torn(reason))
     if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
-    this.say(known[code] ?? words.refused(reason))
+    const [why, entered] = [known[code] ?? words.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
+    // A person who has gone on typing gets the text back in words.
+    const canMend = ['formula', 'not_listed'].includes(code) && n === this.link.last && !this.editor.isEditing && heldText() === ''
+    if (entered !== undefined && canMend && entered.target.sheet === this.model.view.sheet) {
+      this.select({ active: entered.target.at, extent: entered.target.at }, true)
+      this.editor.reopen(entered.target, entered.text)
+      this.say(why)
+    } else {
+      this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${words.grid.youTyped(entered.text)}`)
+    }
     // The page has shown the typed text already.
     this.charts.reset()
     this.asked = null
     this.look(true)
-    if (['formula', 'not_listed'].includes(code) && this.last !== null && !this.editor.isEditing) {
-      const { target, text } = this.last
-      this.select({ active: target.at, extent: target.at }, true)
-      this.editor.reopen(target, text)
-    }
-    this.last = null
+    if (!this.editor.isEditing) this.answers.wait()
   }
 
   // To the service
@@ -305,18 +321,31 @@ export class SheetPage {
 
   private act (action: Action): boolean {
     if (!this.canWrite) return false
-    this.last = null
     const isTaken = this.link.act(action)
     if (!isTaken) this.say(words.grid.notOffline)
+    else if (isMoving(action)) this.answers.wait()
+    this.showContent()
     return isTaken
   }
 
-  private show (sheet: string): void {
-    if (sheet === this.model.view.sheet) return
+  /** Asks something whose answer moves the selection or the focus. Input is held until then. */
+  private ask (question: Question, first?: () => void): void {
+    if (!this.link.isOpen) return this.say(words.grid.notOffline)
+    this.link.ask(question)
+    this.answers.wait(first)
+  }
+
+  /** Runs something when the service has told about the active cell, and about all actions. */
+  private whenKnown (run: () => void): void {
+    inTurn(() => this.model.known !== undefined && this.link.unanswered.length === 0 ? run() : this.answers.wait(run))
+  }
+
+  private show (sheet: string, first?: () => void): void {
+    if (sheet === this.model.view.sheet) return first?.()
     // A person who types a formula looks there for cells.
     if (!this.editor.awaitsCells) this.editor.enter()
     this.asked = null
-    this.link.ask({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] })
+    this.ask({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
   }
 
   private tellSelection (): void {
@@ -327,17 +356,11 @@ export class SheetPage {
   // The selection
 
   private select (selection: Selection, reveals: boolean): void {
-    this.wantsEdit = false
-    selection = this.model.shown(selection)
-    this.model.selection = selection
-    if (!this.editor.isEditing) {
-      const { active } = selection
-      // Until the service sends the content, the shown text stands there.
-      const cell = this.model.name(active) as [string, string]
-      this.editor.show({ sheet: this.model.view.sheet, cell, at: active }, this.model.cell(...active)?.text ?? '')
-    }
+    this.model.select(selection)
+    selection = this.model.selection
+    this.showContent()
     this.nameBox.value = cellName(selection.active)
-    this.summarize()
+    summarize(this.session, this.model)
     if (reveals) this.grid.reveal(selection.extent)
     this.grid.drawSelection()
     this.grid.draw()
@@ -359,33 +382,48 @@ export class SheetPage {
     this.grid.focus()
   }
 
-  private ended (step: Step, key: string): void {
+  /** Gives the focus to the open cell, or else to the active one. */
+  private focus (): void {
+    if (this.editor.isEditing) this.editor.focus()
+    else this.grid.focus()
+  }
+
+  private ended ({ sheet, at: from }: Target, step: Step, key: string): void {
+    const isHome = sheet === this.model.view.sheet
     this.references.show()
-    const home = this.editor.cell
-    if (home !== null && home.sheet !== this.model.view.sheet) this.show(home.sheet)
-    if (step !== null) {
-      const from = this.model.selection.active
-      const to = next(this.model, from, step)
-      this.select(this.tabRun.after(key, from, { active: to, extent: to }), true)
-    }
+    this.showContent()
+    // On a phone, the keyboard stays for the next cell.
+    this.grid.hasKeyboard ||= step !== null
     this.grid.focus()
+    if (isHome && step === null) return
+    this.show(sheet, () => {
+      const to = step === null ? from : next(this.model, from, step)
+      this.select(this.tabRun.after(key, from, { active: to, extent: to }), true)
+    })
   }
 
   private enter (target: Target, text: string): void {
     if (!this.act({ do: 'type', sheet: target.sheet, at: target.cell, text })) return
-    this.last = { target, text }
-    if (target.sheet !== this.model.view.sheet || text.startsWith('=')) return
-    const { text: _, ...known } = this.model.cell(...target.at) ?? { at: target.at }
-    this.model.put(text === '' ? known : { ...known, text })
+    this.entered.set(this.link.last, { target, text })
+    const at = this.model.position(target.cell)
+    if (at === null || target.sheet !== this.model.view.sheet || text.startsWith('=')) return
+    const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
+    this.model.put({ ...known, text })
     this.grid.draw(true)
   }
 
+  /** Opens the active cell with a text in place of its content, or with the content as soon as that is known. */
   private edit (text: string | null): void {
     if (!this.canWrite) return
-    const { active } = this.model.selection
-    this.grid.reveal(active)
-    this.wantsEdit = false
-    this.editor.begin(text)
+    this.grid.reveal(this.model.selection.active)
+    if (text === null) this.withContent(() => this.editor.begin(null))
+    else this.editor.begin(text)
+  }
+
+  private withContent (run?: () => void): void {
+    const isKnown = (): boolean => this.model.typed(this.link.unanswered) !== null
+    if (isKnown()) return run?.()
+    this.answers.wait(() => isKnown() ? run?.() : this.say(words.grid.notOffline))
   }
 
   private placeEditor (): void {
@@ -403,10 +441,12 @@ export class SheetPage {
 
   /** Changes the look of the selected cells. */
   private restyle (change: Restyle): void {
-    const { active, extent } = this.model.selection
-    if (change.do === 'merge' && String(active) === String(extent)) return this.say(words.formatting.mergeHint)
-    this.editor.enter()
-    this.act({ ...change, sheet: this.model.view.sheet, area: this.model.area() })
+    inTurn(() => {
+      const { active, extent } = this.model.selection
+      if (change.do === 'merge' && String(active) === String(extent)) return this.say(words.formatting.mergeHint)
+      this.editor.enter()
+      this.act({ ...change, sheet: this.model.view.sheet, area: this.model.area() })
+    })
   }
 
   private openRules (): void {
@@ -431,59 +471,19 @@ export class SheetPage {
     this.act({ do: 'clear', sheet: this.model.view.sheet, area: this.model.area() })
   }
 
-  /** Asks for the forms of cells. The service tells why if it refuses. */
-  private async formsOf (area: Area, cut = false, print = false): Promise<Forms> {
-    const forms = new Promise<Forms>((resolve, reject) => {
-      this.copying = resolve
-      setTimeout(() => reject(new Error('no answer')), NOTE_MS)
-    })
-    this.link.ask({ do: 'copy', sheet: this.model.view.sheet, area, cut, print })
-    return await forms
-  }
-
-  private async print (): Promise<void> {
-    const { rows, cols } = this.model
-    const hint = this.paper.textContent
-    try {
-      const { html } = await this.formsOf([[0, 0], [rows.count - 1, cols.count - 1]], false, true)
-      fill(this.paper, tableOf(html))
-      print()
-    } catch {
-      if (!this.link.isOpen) this.say(words.grid.notOffline)
-    }
-    fill(this.paper, hint)
-  }
-
-  private copy (cut: boolean): void {
-    const forms = this.formsOf(this.model.area(), cut && this.canWrite)
-    const { top, bottom, left, right } = rectangle(this.model.selection)
-    void writeForms(forms)
-      .then(() => say(this.spoken, words.grid.copied((bottom - top + 1) * (right - left + 1))))
-      .catch(() => this.say(words.grid.notCopied))
-  }
-
-  private paste (text: string, html?: string): void {
-    if (text === '' && html === undefined) return
-    const { sheet } = this.model.view
-    const paste = { do: 'paste' as const, sheet, area: this.model.area(), text: withPlainLineEnds(text) }
-    this.act(html === undefined || html === '' ? paste : { ...paste, html })
-  }
-
   private items (): MenuItem[] {
-    const paste = async (): Promise<void> => {
-      const forms = await readForms()
-      if (forms !== null) this.paste(forms.text, forms.html)
-    }
     const items = menuOf(this.model, this.canWrite, {
-      copy: cut => this.copy(cut),
-      paste: () => { void paste() },
+      copy: cut => this.copying.copy(cut),
+      paste: () => { void readForms().then(forms => { if (forms !== null) this.copying.paste(forms) }) },
       clear: () => this.clear(),
       lines: (what, axis) => this.lines(what, axis),
       widen: pixels => {
         this.act({ do: 'resize', sheet: this.model.view.sheet, area: this.model.area(), axis: 'cols', pixels })
       }
     })
-    return grouped(items, [...this.tables.items(), ...this.charts.items()], this.cellTools.items())
+    // The keys that follow are for the cells, and not for the button of the menu.
+    const onCells = (item: MenuItem): MenuItem => ({ ...item, run: () => inTurn(() => { this.editor.enter(); this.focus(); item.run() }) })
+    return grouped(items, [...this.tables.items(), ...this.charts.items()], this.cellTools.items()).map(onCells)
   }
 
   private openMenu (x: number, y: number): void {
@@ -496,42 +496,48 @@ export class SheetPage {
     const { element } = this.grid
     element.addEventListener('keydown', event => { if (event.target !== this.editor.field) this.pressed(event) })
     const stopClipboard = onClipboard(
-      target => target !== this.editor.field && this.grid.hasFocus, cut => this.copy(cut), (text, html) => this.paste(text, html)
+      target => target !== this.editor.field && this.grid.hasFocus, cut => this.copying.copy(cut), (forms, at) => this.copying.paste(forms, at)
     )
-    const root = element.parentElement!
+    // Text of input methods and of the keyboards of phones comes without keys.
+    element.addEventListener('beforeinput', event => {
+      if (event.target === this.editor.field || event.inputType !== 'insertText' || event.data === null) return
+      event.preventDefault()
+      this.typed(event.data)
+    })
+    const { root } = this
+    const write = (): void => this.focus()
+    root.addEventListener('writing', write)
     const printed = (event: Event): void => {
       event.preventDefault()
-      void this.print()
+      void this.copying.print()
     }
     root.addEventListener('printing', printed)
     this.stops.push(() => {
       root.removeEventListener('printing', printed)
+      root.removeEventListener('writing', write)
       stopClipboard()
-    })
-    this.nameBox.addEventListener('focus', () => this.nameBox.select())
-    this.nameBox.addEventListener('keydown', event => {
-      if (event.key === 'Escape') this.grid.focus()
-      if (event.key !== 'Enter') return
-      event.preventDefault()
-      const at = cellNamed(this.nameBox.value)
-      if (at === null || at[0] >= this.model.rows.count || at[1] >= this.model.cols.count) {
-        return this.cellTools.go(this.nameBox.value.trim())
-      }
-      this.select({ active: at, extent: at }, true)
-      this.grid.focus()
     })
   }
 
   private pressed (event: KeyboardEvent): void {
-    if (event.defaultPrevented) return
+    // Keys of an input method bring their text later.
+    if (event.defaultPrevented || event.isComposing || event.keyCode === 229) return
+    const letter = letterOf(event)
+    if (letter !== null) {
+      event.preventDefault()
+      return letter === ' ' && event.shiftKey ? this.select(selectedLines(this.model, 'rows'), false) : this.typed(letter)
+    }
     if (this.tables.pressed(event) || this.cellTools.pressed(event)) return event.preventDefault()
     const { key, shiftKey, altKey } = event
     const control = event.ctrlKey || event.metaKey
     const way = jump(event)
     const seen = this.grid.visible()
-    const selection = altKey || way !== null ? null : moved(event, this.model, Math.max(1, seen.bottom - seen.top - 1))
-    if (way !== null) this.link.ask({ do: 'jump', way, extend: shiftKey })
-    else if (selection !== null) this.select(this.tabRun.after(key, this.model.selection.active, selection), true)
+    const to = (): Selection | null => altKey ? null : moved(event, this.model, Math.max(1, seen.bottom - seen.top - 1))
+    const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
+    if (way !== null) this.ask({ do: 'jump', way, extend: shiftKey })
+    // The last edit may have moved the end.
+    else if (key === 'End' && this.link.unanswered.length > 0) this.answers.wait(move)
+    else if (to() !== null) move()
     else if (control) {
       if (!this.tools.pressed(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
     } else if (key === 'F2') this.edit(null)
@@ -540,12 +546,15 @@ export class SheetPage {
     else if (key === 'Delete' || key === 'Backspace') this.clear()
     else if (key === 'ContextMenu' || key === 'F10' && shiftKey) this.openMenuAtCell()
     else if (key === 'F11' && shiftKey) this.act({ do: 'add_sheet' })
-    else if (event.isComposing || event.keyCode === 229) {
-      // An input method writes into the field that has the focus now.
-      return this.edit('')
-    } else if (!altKey && [...key].length === 1) this.edit(key)
     else return
     event.preventDefault()
+  }
+
+  /** Takes a text that was typed in the grid. */
+  private typed (text: string): void {
+    if (!this.editor.isEditing) return this.edit(text)
+    this.editor.focus()
+    type(text)
   }
 
   private shortcut (key: string, shift: boolean): boolean {
@@ -558,10 +567,10 @@ export class SheetPage {
       case 'd': this.lines('fill', 'rows'); break
       case 'r': this.lines('fill', 'cols'); break
       case 'f': case 'h': this.find.open(this.canWrite); break
-      case 'p': void this.print(); break
+      case 'p': void this.copying.print(); break
       case 'g': this.nameBox.focus(); break
       case 'a': this.select(wholeLines(model, 'rows', 0, model.rows.count - 1), false); break
-      case ' ': this.select(selectedLines(model, 'cols'), false); break
+      case ' ': this.select(shift ? wholeLines(model, 'rows', 0, model.rows.count - 1) : selectedLines(model, 'cols'), false); break
       case 'pageup': case 'pagedown': {
         const at = model.tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
         if (model.tabs[at] !== undefined) this.show(model.tabs[at].id)
@@ -586,13 +595,5 @@ export class SheetPage {
   private placeOfMenu (): { left: number, right: number, top: number, bottom: number } {
     const { left, bottom } = this.grid.placeOf(this.model.selection.active)
     return { left: left + 8, right: left + 8, top: bottom, bottom }
-  }
-
-  /** Shows a sentence for a while. */
-  private say (text: string): void {
-    fill(this.note, text)
-    this.note.hidden = false
-    clearTimeout(this.noteTimer)
-    this.noteTimer = setTimeout(() => { this.note.hidden = true }, NOTE_MS)
   }
 }

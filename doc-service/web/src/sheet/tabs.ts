@@ -8,6 +8,8 @@ import type { Tab } from './messages'
 
 interface Handlers {
   show: (sheet: string) => void
+  /** Gives the focus to the cells. */
+  focus: () => void
   add: () => void
   rename: (sheet: string, name: string) => void
   remove: (tab: Tab) => void
@@ -52,7 +54,12 @@ export class Tabs {
     const button = h('button', {
       type: 'button', role: 'tab', 'aria-selected': String(isShown), tabindex: isShown ? 0 : -1,
       title: canWrite ? words.grid.tabHint : false,
-      onclick: () => this.on.show(tab.id), ondblclick: rename, onkeydown: keys
+      onclick: ({ detail: clicks }) => {
+        this.on.show(tab.id)
+        // Who chooses with keys goes on to the next tab.
+        if (clicks > 0) this.on.focus()
+      },
+      ondblclick: rename, onkeydown: keys
     }, tab.name)
     return button
   }

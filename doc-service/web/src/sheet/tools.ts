@@ -14,6 +14,8 @@ import { shortcut } from './menu'
 interface Handlers {
   /** Changes the selected cells. */
   restyle: (change: Restyle) => void
+  /** Runs something when the toolbar shows the active cell. */
+  whenKnown: (run: () => void) => void
   /** Opens the conditional formats. */
   conditions: () => void
   /** Gives the keyboard focus back to the grid. */
@@ -40,8 +42,8 @@ export class Tools {
   private readonly number = h('span')
   private readonly numberMenu = this.menu('down', words.formatting.number, () => this.numbers())
   private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
-  private readonly fewer = this.button(words.formatting.fewer, [drawn('.0')], () => this.decimals(this.state.fewer))
-  private readonly more = this.button(words.formatting.more, [drawn('.00')], () => this.decimals(this.state.more))
+  private readonly fewer = this.button(words.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
+  private readonly more = this.button(words.formatting.more, [drawn('.00')], () => this.decimals('more'))
   private readonly currency = this.button(`${words.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () => this.choose('currency'))
   private readonly color = this.menu('letters', words.formatting.color, () => this.colors('color', words.formatting.usualColor, 1))
   private readonly fill = this.menu('bucket', words.formatting.fill, () => this.colors('fill', words.formatting.noColor, 2))
@@ -111,8 +113,11 @@ export class Tools {
     if (found !== undefined) this.format({ number: found.code ?? null })
   }
 
-  private decimals (code: string | null | undefined): void {
-    if (code != null) this.format({ number: code })
+  private decimals (way: 'fewer' | 'more'): void {
+    this.on.whenKnown(() => {
+      const code = this.state[way]
+      if (code != null) this.format({ number: code })
+    })
   }
 
   // Buttons
@@ -127,7 +132,10 @@ export class Tools {
   private toggle (
     name: IconName, label: string, change: 'bold' | 'italic' | 'underline' | 'strike' | (() => Restyle), isOn: (state: Partial<ToolState>) => boolean
   ): HTMLButtonElement {
-    const button = this.button(label, [icon(name)], () => this.on.restyle(typeof change === 'string' ? { do: change } : change()))
+    const button = this.button(label, [icon(name)], () => {
+      if (typeof change === 'string') this.on.restyle({ do: change })
+      else this.on.whenKnown(() => this.on.restyle(change()))
+    })
     this.toggles.push([button, isOn])
     return button
   }
@@ -180,7 +188,7 @@ export class Tools {
       isOn: this.state.choice === choice,
       run: () => this.format({ number: code ?? null })
     }))
-    entries.push(this.entry({ name: formatting.custom, content: [`${formatting.custom}…`], run: () => this.askFormat() }))
+    entries.push(this.entry({ name: formatting.custom, content: [`${formatting.custom}…`], run: () => this.on.whenKnown(() => this.askFormat()) }))
     return [entries, entries]
   }
 
@@ -243,11 +251,11 @@ export class Tools {
     const { positions } = words.formatting
     const across = ([['left', 'alignLeft'], ['center', 'alignCenter'], ['right', 'alignRight']] as const).map(([align, name]) => this.entry({
       name: positions[align], content: [icon(name)], isOn: this.state.align === align,
-      run: () => this.format({ align: this.state.align === align ? null : align })
+      run: () => this.on.whenKnown(() => this.format({ align: this.state.align === align ? null : align }))
     }))
     const down = ([['top', 'atTop'], ['middle', 'inMiddle'], ['bottom', 'atBottom']] as const).map(([vertical, name]) => this.entry({
       name: positions[vertical], content: [icon(name)], isOn: this.state.vertical === vertical,
-      run: () => this.format({ vertical: this.state.vertical === vertical ? null : vertical })
+      run: () => this.on.whenKnown(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical }))
     }))
     return [[h('div', { class: 'swatches of-positions', role: 'none' }, ...across, ...down)], [...across, ...down]]
   }

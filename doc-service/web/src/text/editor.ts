@@ -73,7 +73,7 @@ export class Editor {
           EditorState.lineSeparator.of('\n'),
           EditorView.clipboardInputFilter.of(pasted => pasted.replace(/\r\n?/g, '\n')),
           EditorView.cspNonce.of(nonce),
-          EditorView.domEventHandlers({ beforeinput: replaceLines }),
+          EditorView.domEventHandlers({ beforeinput: insertText }),
           EditorState.phrases.of(words.editor),
           EditorState.allowMultipleSelections.of(true),
           undoByWords(this.undoManager),
@@ -131,14 +131,14 @@ const rights = (canWrite: boolean): Extension =>
   canWrite ? [] : [EditorState.readOnly.of(true), EditorView.contentAttributes.of({ 'aria-readonly': 'true' })]
 
 /**
- * Replaces a selection of several lines by what was typed. Left to itself, the browser would join the lines with
- * inline styles, which the service's policy forbids.
+ * Inserts a typed text where the browser cannot: one that was held by type-ahead, and one that replaces several lines.
+ * The browser would join those with inline styles, which the service's policy forbids.
  */
-function replaceLines (event: InputEvent, view: EditorView): boolean {
+function insertText (event: InputEvent, view: EditorView): boolean {
   const { state } = view
-  const { from, to, empty } = state.selection.main
+  const { from, to } = state.selection.main
   const isTyped = event.inputType === 'insertText' && event.data !== null && !event.isComposing && !state.readOnly
-  if (empty || !isTyped || state.doc.lineAt(from).to >= to) return false
+  if (!isTyped || (event.isTrusted && state.doc.lineAt(from).to >= to)) return false
   view.dispatch(state.replaceSelection(event.data), { userEvent: 'input.type', scrollIntoView: true })
   return true
 }

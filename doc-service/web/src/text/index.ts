@@ -54,7 +54,10 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
     waiting.remove()
     choose()
     link.doc.on('update', soon)
+    root.dispatchEvent(new Event('arrived'))
   })
+  const write = (): void => { if (page instanceof TextPage) page.focus() }
+  root.addEventListener('writing', write)
   const retitled = (): void => page?.retitle()
   root.addEventListener('retitled', retitled)
 
@@ -62,6 +65,7 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
     isClosed = true
     clearTimeout(timer)
     root.removeEventListener('retitled', retitled)
+    root.removeEventListener('writing', write)
     forgetListener()
     awareness.off('change', showPeople)
     page?.close()
@@ -89,6 +93,10 @@ class TextPage {
     session.report({ notice: session.canWrite ? '' : words.onlyRead })
     this.retitle()
     this.update()
+  }
+
+  focus (): void {
+    this.editor.view.focus()
   }
 
   /** Counts, and shows the preview anew. */

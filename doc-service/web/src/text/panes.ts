@@ -69,7 +69,9 @@ export class Panes {
     root.append(this.tools, this.element)
     addEventListener('beforeprint', this.printed)
     this.walkFrom(0)
-    this.show(canWrite ? keptMode() : 'read', false)
+    // An empty text has nothing to read, and what is typed into it must arrive.
+    const kept = keptMode()
+    this.show(!canWrite ? 'read' : kept === 'read' && view.state.doc.length === 0 ? 'write' : kept, false)
   }
 
   /** Shows the text of the preview anew, if it is visible. */

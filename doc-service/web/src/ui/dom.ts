@@ -42,3 +42,6 @@ export function say (element: Element, words: string): void {
 
 /** Keys with Ctrl, or with Command on a Mac. */
 export const isMac = /Mac|iPhone|iPad/.test(navigator.platform)
+
+/** True on a device that is used with fingers. Its keyboard is on the screen. */
+export const isTouch = matchMedia('(pointer: coarse)').matches

@@ -224,6 +224,8 @@ export const en = {
       '#LIMIT!': 'It takes too much time or memory.'
     } as Record<string, string>,
     decimalHint: 'Write 1.5 for 1,5, and commas between values.',
+    waiting: 'Waiting for the service. What you type is kept.',
+    youTyped: (text: string) => `You typed: ${text}`,
     lost: 'The connection was lost. Check your last action: perhaps it was not carried out.',
     torn: (cells: string) => `Somebody sorted or moved lines at the same time. Check the ranges in ${cells}.`,
     /** By the codes of `doc-service/src/sheet/request.rs`. */

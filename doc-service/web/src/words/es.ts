@@ -226,6 +226,8 @@ export const es: Words = {
       '#LIMIT!': 'Necesita demasiado tiempo o memoria.'
     },
     decimalHint: 'Escribe 1.5 en vez de 1,5, y comas entre los valores.',
+    waiting: 'Esperando al servicio. Lo que escribes se conserva.',
+    youTyped: (text: string) => `Has escrito: ${text}`,
     lost: 'Se ha perdido la conexión. Comprueba tu última acción: quizá no se ha realizado.',
     torn: (cells: string) => `Alguien ordenó o movió filas o columnas a la vez. Comprueba los rangos de ${cells}.`,
     refusals: {

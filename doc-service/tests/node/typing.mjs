@@ -1,0 +1,240 @@
+// A fast typist in Chromium, who never waits for the service. Controlled by a test: see `chromium.mjs`.
+//
+//   node typing.mjs HOST:PORT
+//
+// The messages of the service are held back while she types, so no step depends on the speed of the machine.
+
+import assert from 'node:assert/strict'
+import { cell, shows } from './cells.mjs'
+import { accessible, faults, person, saved, serve, until } from './chromium.mjs'
+
+const ana = await person('Ana')
+const devtools = await ana.context().newCDPSession(ana)
+
+/** Deliveries that are held back, or `null` while they pass. */
+let held = null
+let connection
+await ana.routeWebSocket(/./, socket => {
+  connection = socket
+  socket.connectToServer().onMessage(message => held === null ? socket.send(message) : held.push(() => socket.send(message)))
+})
+
+/** Does something while no message of the service arrives. */
+async function unanswered (work) {
+  held = []
+  await work()
+  held.forEach(deliver => deliver())
+  held = null
+}
+
+/** Types texts, and presses the keys in `<>`. */
+async function keys (script) {
+  for (const [at, part] of script.split(/[<>]/).entries()) {
+    if (at % 2 === 0) await ana.keyboard.type(part)
+    else await ana.keyboard.press(part)
+  }
+}
+
+/** Writes as an input method does: some attempts, and then the last text for good. */
+async function compose (...texts) {
+  for (const text of texts) await devtools.send('Input.imeSetComposition', { text, selectionStart: text.length, selectionEnd: text.length })
+  await devtools.send('Input.insertText', { text: texts.at(-1) })
+}
+
+const ahead = script => unanswered(() => keys(script))
+const button = name => ana.getByRole('button', { name, exact: true })
+const bar = ana.getByRole('textbox', { name: 'Content of the cell' })
+const editor = ana.getByRole('textbox', { name: 'Cell', exact: true })
+const opening = ana.getByRole('textbox', { name: 'Opening…' })
+const holds = (field, text) => until(`the field holds ${text}`, async () => await field.inputValue() === text || await field.inputValue())
+
+const reads = text => until(`the text is ${JSON.stringify(text)}`, async () => {
+  const shown = await ana.locator('.cm-line').evaluateAll(lines => lines.map(line => line.textContent).join('\n'))
+  return shown === text || shown
+})
+
+/** Waits until the cells show these texts, and the service has said so too. */
+async function show (cells) {
+  for (const [name, text] of Object.entries(cells)) await shows(ana, name, text)
+  await saved(ana)
+}
+
+const requests = {
+  /** Title and first words of a new text are typed before it has arrived. */
+  async beginText () {
+    await ana.goto('/')
+    await unanswered(async () => {
+      await button('New text').first().click()
+      await ana.waitForURL('**/d/*')
+      await keys('Plan<Enter>one twx<Backspace>o<Enter>')
+      await compose('に', '日本')
+      await keys('!')
+    })
+    await reads('one two\n日本!')
+    await holds(ana.getByRole('textbox', { name: 'Title', exact: true }), 'Plan')
+    await saved(ana)
+    await unanswered(async () => {
+      await ana.reload()
+      await opening.waitFor({ state: 'attached' })
+      await keys('<Control+End> more')
+    })
+    await reads('one two\n日本! more')
+    await button('Both').click()
+    await keys('?')
+    await reads('one two\n日本! more?')
+  },
+
+  /** After a tool, the next word goes where the format is. */
+  async formatText () {
+    const tool = name => ana.getByRole('toolbar').getByRole('button', { name, exact: true }).click()
+    for (const [text, ...steps] of [
+      ['# word', ['Heading'], 'word'],
+      ['## word', ['Heading'], ['Heading'], 'word'],
+      ['- word', ['List'], 'word'],
+      ['1. word', ['Numbered list'], 'word'],
+      ['- [ ] word', ['Task list'], 'word'],
+      ['> word', ['Quote'], 'word'],
+      ['> word', ['List'], ['Quote'], 'word'],
+      ['- word', ['Task list'], ['List'], 'word'],
+      ['word', ['List'], ['List'], 'word'],
+      ['- a word', 'word<Home>', ['List'], 'a '],
+      ['**word** on', ['Bold'], 'word', ['Bold'], ' on'],
+      ['***word***', ['Bold'], ['Italic'], 'word'],
+      ['**word** ', 'word <Shift+Home>', ['Bold']],
+      ['`word`', ['Code'], 'word'],
+      ['[word](https://)', ['Link'], 'word'],
+      ['- a\nb', 'a<Enter>b<Control+Home><Shift+ArrowDown>', ['List']],
+      ['```\nword\n```', 'a<Enter>b<Control+a>', ['Code'], 'word']
+    ]) {
+      await keys('<Control+a><Delete>')
+      for (const step of steps) await (Array.isArray(step) ? tool(step[0]) : keys(step))
+      await reads(text)
+    }
+    await saved(ana)
+  },
+
+  /** Cells are filled before the sheet has arrived, and after Enter in its title. */
+  async beginSheet () {
+    await unanswered(async () => {
+      await ana.goto('/d/quick')
+      await opening.waitFor({ state: 'attached' })
+      await keys('10<Enter>=A1*3<Enter>')
+    })
+    await show({ A1: '10', A2: '30' })
+    await ana.getByRole('textbox', { name: 'Title', exact: true }).click()
+    await keys('<Enter>end<Enter>')
+    await show({ A3: 'end' })
+    await accessible(ana)
+  },
+
+  /** The editor and the formula bar hold the content of a cell, and never what it shows. */
+  async editContent () {
+    await unanswered(async () => {
+      await cell(ana, 'A2').dblclick()
+      assert.deepEqual([await editor.inputValue(), await bar.inputValue()], ['=A1*3', '=A1*3'])
+      await keys('+1<Enter><ArrowUp><F2>+1<Enter><ArrowUp>')
+      await bar.click()
+      await keys('<End>+1<Enter>')
+    })
+    await show({ A2: '33' })
+    // Only the service knows the content after these.
+    await ahead('<ArrowUp><Shift+ArrowRight><Control+r><ArrowRight><F2>0<ArrowLeft>0<Enter>')
+    await show({ B2: '102' })
+    await unanswered(async () => {
+      await keys('<ArrowUp><Delete>')
+      await bar.click()
+      assert.equal(await bar.inputValue(), '')
+      await keys('5<Enter>')
+    })
+    await show({ B2: '5' })
+    const long = 'long '.repeat(200)
+    await ana.keyboard.insertText(long)
+    await keys('<Enter>')
+    await saved(ana)
+    await ahead('<ArrowUp><F2>!')
+    await holds(editor, `${long}!`)
+    await keys('<Escape><Delete>')
+  },
+
+  /** Keys after a jump, a new row or another sheet reach the cells that the person means. */
+  async typeAhead () {
+    await ahead('<Control+Home><Control+ArrowDown><ArrowDown>below<Enter>')
+    await show({ A1: '10', A3: 'end', A4: 'below' })
+    await unanswered(async () => {
+      await cell(ana, 'A3').click({ button: 'right' })
+      await ana.getByRole('menuitem', { name: 'Insert rows above' }).click()
+      await keys('new<Enter>')
+    })
+    await show({ A3: 'new', A4: 'end' })
+    await ahead('<Shift+F11><Control+PageDown>7<Enter><Control+PageUp><Control+g>C1<Enter>=')
+    await holds(editor, '=')
+    await unanswered(async () => {
+      await ana.getByRole('tab', { name: 'Sheet2' }).click()
+      await cell(ana, 'A1').click()
+      await keys('*2<Enter>next<Enter>')
+    })
+    await show({ A1: '10', C1: '14', C2: 'next' })
+    await ahead('<Control+f>below<Escape>found<Enter>')
+    await show({ A5: 'found' })
+    await ahead('<Control+g>C2<Enter><Control+c><ArrowDown><Control+v><ArrowDown>last<Enter>')
+    await show({ C3: 'next', C4: 'last' })
+  },
+
+  /** Tools and notes act on what the active cell has, and not on the cell before it. */
+  async useTools () {
+    await ahead('<Control+g>D1<Enter>1.5<Enter><ArrowUp><Control+Alt+c>one<Escape>')
+    await ana.locator('.note-card', { hasText: 'Ana: one' }).waitFor()
+    await keys('<ArrowDown>')
+    await unanswered(async () => {
+      await keys('<ArrowUp><Control+Alt+c> two<Escape>')
+    })
+    await ana.locator('.note-card', { hasText: 'Ana: one two' }).waitFor()
+    await unanswered(async () => {
+      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'More decimal' }).click()
+      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'Several lines' }).click()
+      await keys('<ArrowDown>done<Enter>')
+    })
+    await show({ D1: '1.500', D2: 'done' })
+    assert.doesNotMatch(await cell(ana, 'D1').getAttribute('class'), /is-wrap/)
+  },
+
+  /** Input methods, dead keys and the keyboards of phones write into a selected cell. Shortcuts do not. */
+  async composeInCells () {
+    await keys('<Control+g>E1<Enter>')
+    await compose('に', '日本')
+    await keys('<Enter>')
+    await compose('´', 'é')
+    await keys('t<Enter>')
+    await ana.keyboard.insertText('phone')
+    await keys('<Enter><Control+Home>')
+    await compose('한')
+    await compose('글')
+    await keys('<Enter>')
+    await show({ E1: '日本', E2: 'ét', E3: 'phone', A1: '한글' })
+    await keys('<Control+z><Control+g>E1<Enter><Shift+Space>')
+    await ana.getByRole('gridcell', { selected: true }).and(cell(ana, 'C1')).waitFor()
+    await keys('<ArrowDown><Control+Space>')
+    await ana.getByRole('gridcell', { selected: true }).and(cell(ana, 'A9')).waitFor()
+    await keys('<Alt+x><Control+Backspace><Control+Shift+Space><ArrowDown>')
+    await show({ A1: '10', A2: '33', E1: '日本' })
+  },
+
+  /** What cannot be entered comes back in words. */
+  async getBack () {
+    await ahead('<Control+g>F1<Enter>=1)<Enter>5<Enter>')
+    await ana.getByText('F1: This formula cannot be read. You typed: =1)').waitFor()
+    await show({ F1: '', F2: '5' })
+    await unanswered(async () => {
+      await keys('<Control+Home><Control+ArrowDown>where')
+      await ana.getByText('Waiting for the service').waitFor()
+      await connection.close()
+      await ana.getByText('You typed: where').waitFor()
+      held.length = 0
+    })
+    await show({ A1: '10' })
+  },
+
+  faults: () => faults
+}
+
+await serve(requests)

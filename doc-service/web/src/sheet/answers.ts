@@ -1,0 +1,68 @@
+// Waits for the answers of the service. What the person does meanwhile is held, if its meaning depends on them.
+
+import { dropHeld, heldText, hold } from '../ui/type-ahead'
+import { words } from '../words'
+import type { Action, Frame, Question } from './messages'
+
+/** Time after which the person is told that the page waits, milliseconds. */
+const TELL_AFTER_MS = 1_000
+
+/** Actions after which the keys lead to other cells than before, or formulas know other names. */
+const MOVING = new Set<Action['do']>([
+  'insert', 'delete', 'hide', 'show', 'merge', 'unmerge', 'table', 'undo', 'redo', 'add_sheet', 'delete_sheet', 'rename_sheet',
+  'name_cells', 'define_name', 'insert_chart'
+])
+
+/** True if input must wait for the outcome of an action. */
+export const isMoving = (action: Action): boolean => MOVING.has(action.do)
+
+interface Page {
+  isOpen: () => boolean
+  ask: (question: Question) => void
+  say: (text: string) => void
+  /** Takes back a sentence, if it is still shown. */
+  unsay: (text: string) => void
+}
+
+/** The open questions of one page. */
+export class Answers {
+  private marks = 0
+  private waiting: Array<{ mark: number, resolve: (isAnswered: boolean) => void }> = []
+
+  constructor (private readonly page: Page) {}
+
+  /** Waits until the page shows the outcome of all that it has sent. Returns false without a connection. */
+  async all (): Promise<boolean> {
+    if (!this.page.isOpen()) return false
+    const mark = ++this.marks
+    this.page.ask({ do: 'sync', mark })
+    const timer = setTimeout(() => this.page.say(words.grid.waiting), TELL_AFTER_MS)
+    const isAnswered = await new Promise<boolean>(resolve => this.waiting.push({ mark, resolve }))
+    clearTimeout(timer)
+    this.page.unsay(words.grid.waiting)
+    return isAnswered
+  }
+
+  /** Holds input until then. `first` runs before the held input, and at once if the page is offline. */
+  wait (first?: () => void): void {
+    if (!this.page.isOpen()) return first?.()
+    const release = hold()
+    void this.all().then(isAnswered => {
+      if (isAnswered) return release(first)
+      // Nobody knows now for which cells these keys were meant.
+      if (heldText() !== '') this.page.say(`${words.grid.lost} ${words.grid.youTyped(heldText())}`)
+      dropHeld()
+      release()
+    })
+  }
+
+  take ({ synced = 0 }: Frame): void {
+    this.waiting.filter(({ mark }) => mark <= synced).forEach(({ resolve }) => resolve(true))
+    this.waiting = this.waiting.filter(({ mark }) => mark > synced)
+  }
+
+  /** The connection has ended. */
+  closed (): void {
+    this.waiting.splice(0).forEach(({ resolve }) => resolve(false))
+  }
+}

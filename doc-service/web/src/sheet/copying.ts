@@ -1,0 +1,80 @@
+// Copies, pastes and prints cells. Only the service can make their forms.
+
+import { fill, h, say } from '../ui/dom'
+import { hold } from '../ui/type-ahead'
+import { words } from '../words'
+import type { Answers } from './answers'
+import { withPlainLineEnds, writeForms, type Forms } from './clipboard'
+import { shortcut } from './menu'
+import type { Action, Area, Frame, Question } from './messages'
+import { rectangle, type Model } from './model'
+import { tableOf } from './paper'
+
+interface Page {
+  model: Model
+  answers: Answers
+  ask: (question: Question) => void
+  act: (action: Action) => boolean
+  say: (text: string) => void
+}
+
+/** The clipboard and the paper of one page. */
+export class Copying {
+  readonly paper = h('div', { class: 'paper' }, words.grid.printHint(shortcut('P')))
+  readonly spoken = h('span', { class: 'unseen', role: 'status' })
+  /** The answer to the last question for forms. */
+  private answer: Forms | undefined
+  /** The last copy, and the time from which the clipboard had it. */
+  private copied: { forms: Forms, since: number } | null = null
+
+  constructor (private readonly page: Page) {}
+
+  take ({ copied }: Frame): void {
+    this.answer = copied ?? this.answer
+  }
+
+  /** Input is held until the clipboard has the cells. */
+  copy (cut: boolean): void {
+    const { model } = this.page
+    const { top, bottom, left, right } = rectangle(model.selection)
+    const [forms, release] = [this.formsOf(model.area(), cut, false), hold()]
+    const written = async (): Promise<void> => {
+      try {
+        await writeForms(forms)
+        say(this.spoken, words.grid.copied((bottom - top + 1) * (right - left + 1)))
+      } catch {
+        // If the service has refused, it has told why.
+        if (this.answer !== undefined) this.page.say(words.grid.notCopied)
+      }
+      this.copied = this.answer === undefined ? null : { forms: this.answer, since: performance.now() }
+    }
+    void written().finally(release)
+  }
+
+  /** `at` is the time at which the clipboard had these forms. A copy that was on its way then is newer. */
+  paste (forms: { text: string, html?: string }, at = performance.now()): void {
+    const { text, html = '' } = this.copied !== null && at < this.copied.since ? this.copied.forms : forms
+    if (text === '' && html === '') return
+    const { model, act } = this.page
+    act({ do: 'paste', sheet: model.view.sheet, area: model.area(), text: withPlainLineEnds(text), ...html === '' ? {} : { html } })
+  }
+
+  async print (): Promise<void> {
+    const { rows, cols } = this.page.model
+    const forms = await this.formsOf([[0, 0], [rows.count - 1, cols.count - 1]], false, true).catch(() => null)
+    if (forms === null) return
+    const hint = this.paper.textContent
+    fill(this.paper, tableOf(forms.html))
+    print()
+    fill(this.paper, hint)
+  }
+
+  private async formsOf (area: Area, cut: boolean, print: boolean): Promise<Forms> {
+    const { model, answers, ask } = this.page
+    this.answer = undefined
+    ask({ do: 'copy', sheet: model.view.sheet, area, cut, print })
+    if (!await answers.all()) this.page.say(words.grid.notOffline)
+    if (this.answer === undefined) throw new Error('the service has not copied')
+    return this.answer
+  }
+}
