@@ -6,6 +6,7 @@ use relm4::{adw, gtk};
 use shared::document::sheet::{Area, Chart, ChartChange, ChartKind, DataLayout, Position};
 use shared::limits::CHART_TITLE_CHARS_MAX;
 
+use crate::ui::dialogs::confirm_on_return;
 use crate::ui::named::named;
 
 /// Returns the word for a kind of chart.
@@ -31,7 +32,7 @@ pub fn ask(
     let entry = |name: &str, text: &str| {
         let entry: gtk::Entry = named(name);
         entry.set_text(text);
-        entry.set_activates_default(true);
+        confirm_on_return(&entry);
         entry
     };
     let title = entry("Title", &chart.title);

@@ -9,6 +9,7 @@ use shared::document::engine::filter::{Choice, Choices};
 use shared::document::sheet::Condition;
 
 use super::grid::Grid;
+use crate::ui::dialogs::confirm_on_return;
 use crate::ui::named::named;
 
 /// The kinds of conditions, in the order in which they are offered.
@@ -113,7 +114,7 @@ pub(super) fn open(
     kind.connect_selected_notify(move |kind| show(kind.selected()));
     for (entry, text) in [(&first, &column.limits[0]), (&second, &column.limits[1])] {
         entry.set_text(text);
-        entry.set_activates_default(true);
+        confirm_on_return(entry);
     }
     popover.set_default_widget(Some(&apply));
     let form = Rc::new(Form { kind, limits: [first, second], all, values, for_all });

@@ -17,7 +17,7 @@ const HEADING_CHARS_MAX: usize = 60;
 pub fn rename(window: &adw::ApplicationWindow, heading: &str, title: &str, done: impl Fn(String) + 'static) {
     let entry: gtk::Entry = named("Title");
     entry.set_text(title);
-    entry.set_activates_default(true);
+    confirm_on_return(&entry);
     entry.set_width_chars(32);
     entry.set_max_length(i32::try_from(DOCUMENT_TITLE_BYTES_MAX / 4).unwrap_or(i32::MAX));
     let dialog = adw::MessageDialog::builder()
@@ -46,6 +46,18 @@ pub fn rename(window: &adw::ApplicationWindow, heading: &str, title: &str, done:
     );
     dialog.present();
     entry.grab_focus();
+}
+
+/// Lets Return in an entry click the default button of its popover or dialog. GTK itself would do that a
+/// quarter of a second later, and the next keys would still go into the entry.
+pub fn confirm_on_return(entry: &gtk::Entry) {
+    entry.connect_activate(|entry| {
+        let default: Option<gtk::Widget> =
+            entry.native().and_then(|around| around.property("default-widget"));
+        if let Some(button) = default.and_downcast::<gtk::Button>().filter(WidgetExt::is_sensitive) {
+            button.emit_clicked();
+        }
+    });
 }
 
 /// Asks for a confirmation, and then calls `done`.

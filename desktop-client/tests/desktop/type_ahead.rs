@@ -30,7 +30,11 @@ fn keys_that_come_before_the_document_reach_it() {
     ana.presses(&["shift+F2"]);
     ana.wait_says("Rename Document");
     ana.types("Plan");
-    ana.presses(&["Return", "7", "Return", "Up"]);
+    // The next key is no part of the title.
+    ana.presses(&["Return", "x"]);
+    // Without a window manager, only the test can give the focus back to the window.
+    ana.wait_for("no dialog", |sight| !sight.says("Rename Document") && sight.lists("Plan, sheet"));
+    ana.presses(&["Escape", "7", "Return", "Up"]);
     shows("A1: 7");
     desktop.window("Ben", "notes").wait_text("one two\né three");
 }

@@ -66,10 +66,10 @@ fn a_sort_waits_for_the_edit_of_a_colleague_and_for_its_values() {
         fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 2));
         fixture.hears();
         fixture.binding.sort_by_active(false);
-        fixture.types("C1", "later");
+        fixture.types("C7", "later");
         ends(&fixture, held);
         fixture.computes();
-        assert_eq!(["A3", "A4", "A5", "C3"].map(|cell| fixture.text(cell)), ["1", "2", "3", "later"]);
+        assert_eq!(["A3", "A4", "A5", "C9"].map(|cell| fixture.text(cell)), ["1", "2", "3", "later"]);
         assert_eq!(fixture.told(), [""; 0]);
     });
 }

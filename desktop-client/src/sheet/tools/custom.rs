@@ -5,6 +5,7 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use shared::document::sheet::{Locale, format};
 
+use crate::ui::dialogs::confirm_on_return;
 use crate::ui::named::named;
 
 /// Longest code that formats have, characters.
@@ -14,7 +15,7 @@ const CODE_CHARS_MAX: i32 = 200;
 pub fn ask(window: &gtk::Window, code: &str, number: f64, locale: Locale, done: impl Fn(String) + 'static) {
     let entry: gtk::Entry = named("Number format");
     entry.set_text(code);
-    entry.set_activates_default(true);
+    confirm_on_return(&entry);
     entry.set_width_chars(32);
     entry.set_max_length(CODE_CHARS_MAX);
     let example = gtk::Label::builder().css_classes(["title-3", "numeric"]).selectable(true).build();
