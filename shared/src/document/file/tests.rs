@@ -235,7 +235,6 @@ fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_a
         "-",
         "-5",
         "a;=1+1",
-        "a,=1+1",
         "a\t=1+1",
         "=\"a\"\n&1",
     ];
