@@ -210,9 +210,9 @@ impl Binding {
         number
     }
 
-    /// Acts on something that another program or thread sends. Further edits wait for it, because they come later. If
-    /// the window cannot wait, it is done after them. The document must not be away, and `sent` must have a
-    /// deadline.
+    /// Acts on something that another program or thread sends. Further edits wait for it, because they come
+    /// later. If the window cannot wait, it is done after them. The document must not be away, and `sent`
+    /// must have a deadline.
     pub(super) fn expect<T: 'static>(
         self: &Rc<Self>,
         sent: impl Future<Output = T> + 'static,

@@ -391,7 +391,7 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     true
 }
 
-/// Opens the editor of the cell, and gives it the current key. Only an entry knows dead keys and input methods.
+/// Opens the editor of the cell, and gives it the current key. Only an entry knows input methods.
 fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
     grid.imp().report(GridEvent::Edit(Some(String::new())));
     if let Some(entry) = grid.root().and_then(|root| root.focus()).filter(|focus| focus.is::<gtk::Text>()) {
