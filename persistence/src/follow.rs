@@ -74,15 +74,17 @@ impl Followers {
         Followers { list: Mutex::new(list) }
     }
 
-    /// Adds records that the writer has written.
-    pub(crate) fn wrote(&self, range: usize, generation: Generation, bytes: &[u8]) {
+    /// Adds a generation that the writer has written: the records of each range that has some.
+    pub(crate) fn wrote<'r>(&self, generation: Generation, runs: impl Iterator<Item = (usize, &'r [u8])>) {
         let mut list = self.list.lock();
-        let start = list.ends[range];
-        list.ends[range] = start + bytes.len() as u64;
-        if !list.followers.is_empty() {
-            list.bytes += bytes.len();
-            list.runs.push_back(Arc::new(Written { range, start, bytes: bytes.into(), generation }));
-            list.cut_off_slow();
+        for (range, bytes) in runs {
+            let start = list.ends[range];
+            list.ends[range] = start + bytes.len() as u64;
+            if !list.followers.is_empty() {
+                list.bytes += bytes.len();
+                list.runs.push_back(Arc::new(Written { range, start, bytes: bytes.into(), generation }));
+                list.cut_off_slow();
+            }
         }
     }
 

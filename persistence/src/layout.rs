@@ -34,6 +34,11 @@ impl Layout {
         self.dir.join("history")
     }
 
+    /// Empty file that marks a store whose ranges are being copied from another node.
+    pub(crate) fn incomplete(&self) -> PathBuf {
+        self.dir.join("incomplete")
+    }
+
     /// The journal.
     pub(crate) fn journal(&self) -> PathBuf {
         self.dir.join("journal")

@@ -13,6 +13,7 @@
 //!   them back. `header`: the first bytes of a file.
 //! - `log`: the pending buffer of a range, the writer that empties it, the reader, and rewriting into a new
 //!   base.
+//! - `atomic`: writes over several slots. `dependency`: the items that bind their parts together.
 //! - `base`: writer and reader of a base.
 //! - `recovery`: opens a directory as a store; [`RecoveryReport`].
 //! - `follow`: followers of the log. `history`: the primaries that wrote it. `receive`: a range that comes
@@ -36,8 +37,10 @@
 //! `appendfsync everysec`). Each thread appended 500,000 effects of 157 bytes a second, over all slots. The
 //! median was 32 ns, of which 13 were the encoding itself. The mean was 45 ns, with one thread as with two.
 
+mod atomic;
 mod base;
 mod config;
+mod dependency;
 mod disk;
 mod error;
 mod follow;
@@ -70,10 +73,12 @@ mod unapplied;
 pub use base::SlotEntries;
 pub use base::new::RewriteReport;
 pub use config::{Config, Fsync, Rewriting};
+pub use dependency::RequiredEnds;
 pub use error::Error;
 pub use follow::{Batch, Follower, Written};
 pub use generation::{Appended, Generation};
 pub use history::{History, Offsets, STRETCH_ID_CHARS, Stretch};
+pub use log::backlog::Backlog;
 pub use log::piece::LogPiece;
 pub use log::rewrite::{Rewrite, RewriteStep, SlotDump};
 pub use log::writer::Writer;

@@ -3,6 +3,7 @@
 use shared::limits::{ITEM_BYTES_MAX, RECORD_BYTES_TARGET};
 use shared::slot::Slot;
 
+use crate::dependency::Dependency;
 use crate::header::HEADER_BYTES;
 
 /// Length of a record's header, bytes.
@@ -16,6 +17,9 @@ const PAYLOAD_BYTES_MAX: usize = RECORD_BYTES_TARGET + ITEM_BYTES_MAX;
 
 /// The slot of the item that is the table of cuts.
 pub(crate) const CUTS_SLOT: u16 = u16::MAX;
+
+/// The slot of an item that is a dependency.
+pub(crate) const DEPENDENCY_SLOT: u16 = u16::MAX - 1;
 
 /// The first 16 bytes of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -114,6 +118,10 @@ pub(crate) fn records_of(
         let first = offset + RECORD_HEADER_BYTES as u64;
         for item in Items::new(payload) {
             let item = item.map_err(|_| "the items do not fill the record")?;
+            if item.slot == DEPENDENCY_SLOT {
+                Dependency::decode(item.bytes).ok_or("a dependency is malformed")?;
+                continue;
+            }
             let slot = Slot::new(item.slot).filter(|slot| slot.range() == range);
             let slot = slot.ok_or("the slot of an item does not belong to the range")?;
             items.push((slot, first + item.at as u64, item.bytes));

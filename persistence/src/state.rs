@@ -8,7 +8,7 @@ use shared::limits::RANGES;
 use crate::config::{Fsync, Rewriting};
 use crate::error::Error;
 use crate::follow::Followers;
-use crate::generation::{Generation, Progress};
+use crate::generation::{Appended, Generation, Progress};
 use crate::history::History;
 use crate::layout::Layout;
 use crate::lock::DirectoryLock;
@@ -23,6 +23,11 @@ pub(crate) struct Core {
     pub(crate) layout: Layout,
     pub(crate) id: StoreId,
     pub(crate) ranges: Box<[Range; RANGES]>,
+    /// Held by a step that must happen to all ranges at once: appending the parts of a write, taking a
+    /// generation, and listing it for the syncer. It is taken before any lock of a range.
+    pub(crate) all_ranges: Mutex<()>,
+    /// True while the store has the mark of [`Store::mark_incomplete`](crate::Store::mark_incomplete).
+    pub(crate) incomplete: AtomicBool,
     pub(crate) poison: Poison,
     /// The generation that the writer takes next.
     pub(crate) open_generation: AtomicU64,
@@ -63,6 +68,12 @@ impl Core {
         self.poison.set(reason);
         self.written.wake();
         self.durable.wake();
+    }
+
+    /// Tells the writer that something was appended.
+    #[inline]
+    pub(crate) fn appended(&self, appended: Appended) {
+        self.writer_signal.raise_after_lock(if appended.backpressure { Urgency::Now } else { Urgency::Soon });
     }
 
     /// Records that the writer has written this generation. `behind`: the system should begin to write a log

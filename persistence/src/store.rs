@@ -20,7 +20,7 @@ use crate::log::pending::Pending;
 use crate::log::piece::LogPiece;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
 use crate::log::writer::{Increment, Writer};
-use crate::manifest::{NotInstalled, write_durably};
+use crate::manifest::{Manifest, NotInstalled, write_durably};
 use crate::poison::Poison;
 use crate::range::{Range, RangeStatus};
 use crate::receive::Receive;
@@ -82,6 +82,7 @@ impl Store {
         let (lock, recovered, report) = recovery::open(&layout, config.cut_torn, replay)?;
         let history = recovery::history(&layout)?;
         let id = recovery::id(&layout)?;
+        let incomplete = AtomicBool::new(recovery::is_incomplete(&layout)?);
         let ends = std::array::from_fn(|range| recovered.get(range).map_or(0, |range| range.end));
         let range = |of: &Recovered| Range::new(of.manifest.clone(), of.end, of.log_bytes);
         let ranges: Vec<Range> = recovered.iter().map(range).collect();
@@ -91,6 +92,8 @@ impl Store {
             layout,
             id,
             ranges,
+            all_ranges: Mutex::new(()),
+            incomplete,
             poison: Poison::default(),
             open_generation: AtomicU64::new(1),
             written: Progress::new(),
@@ -154,14 +157,14 @@ impl Store {
         core.poison.check()?;
         let appended = core.ranges[slot.range()].pending.lock().append(slot, encode);
         let Ok(appended) = appended else { return Err(self.refuse_item(slot)) };
-        core.writer_signal.raise_after_lock(if appended.backpressure { Urgency::Now } else { Urgency::Soon });
+        core.appended(appended);
         Ok(appended)
     }
 
     /// Poisons the store. The keyspace has changed already but the log lacks the effect, so nothing later may
     /// be acknowledged.
     #[cold]
-    fn refuse_item(&self, slot: Slot) -> Error {
+    pub(crate) fn refuse_item(&self, slot: Slot) -> Error {
         self.owner
             .core
             .poison_because(&format!("an effect of slot {slot} is too long, or its encoder cut the buffer"));
@@ -459,13 +462,19 @@ impl Store {
         core.poison.close();
         core.written.wake();
         core.durable.wake();
+        self.note_durable_ends()
+    }
+
+    /// Records in the manifests how far the logs are durable.
+    pub(crate) fn note_durable_ends(&self) -> Result<(), Error> {
+        let core = &*self.owner.core;
         for range in core.ranges.iter() {
             let mut manifest = range.manifest.lock();
             let reaches = range.durable_end.load(Ordering::Acquire);
             if reaches > manifest.reaches {
-                manifest.reaches = reaches;
-                match manifest.install(&core.layout.range(manifest.range)) {
-                    Ok(()) => {}
+                let noted = Manifest { reaches, ..manifest.clone() };
+                match noted.install(&core.layout.range(manifest.range)) {
+                    Ok(()) => *manifest = noted,
                     Err(NotInstalled::Before(error) | NotInstalled::Unknown(error)) => return Err(error),
                 }
             }

@@ -121,9 +121,11 @@ impl Syncer {
     fn sync(&mut self, written: Generation, waited_for: bool, tell: &mut dyn FnMut()) -> Result<(), Error> {
         // `written` was read before the lists. So they name every file of that generation.
         let mut files: Vec<(usize, Unsynced)> = Vec::new();
+        let all_ranges = self.core.all_ranges.lock();
         for (range, state) in self.core.ranges.iter().enumerate() {
             files.extend(state.unsynced.lock().drain(..).map(|unsynced| (range, unsynced)));
         }
+        drop(all_ranges);
         let began = Instant::now();
         if !files.is_empty() {
             self.core.sync_begins();

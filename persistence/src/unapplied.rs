@@ -5,7 +5,6 @@ use shared::slot::Slot;
 use crate::error::Error;
 use crate::generation::Appended;
 use crate::record::{LocatedEffect, records_of};
-use crate::signal::Urgency;
 use crate::store::Store;
 
 /// Appended records of another node's log whose effects are not in the keyspace yet.
@@ -16,23 +15,38 @@ pub struct Unapplied<'r> {
     appended: Appended,
 }
 
+impl Unapplied<'_> {
+    /// The slot of each effect.
+    pub fn slots(&self) -> impl Iterator<Item = Slot> {
+        self.effects.iter().map(|(slot, ..)| *slot)
+    }
+}
+
 impl Store {
-    /// Appends records of another node's log unchanged. They must be complete, and the first must begin at
-    /// the end of the log stream. Apply their effects before you append anything else to the range.
+    /// Appends runs of records of another node's logs unchanged, each with its range, all in one generation.
+    /// The records must be complete, and continue the log streams. Apply their effects before you append
+    /// anything else to these ranges.
     ///
     /// # Errors
     ///
     /// [`Error::Unfit`]: nothing was taken. [`Error::Poisoned`].
-    pub fn append_records<'r>(&self, range: usize, records: &'r [u8]) -> Result<Unapplied<'r>, Error> {
+    pub fn append_records<'r>(&self, runs: &[(usize, &'r [u8])]) -> Result<Unapplied<'r>, Error> {
         let core = self.core();
+        let (mut ends, mut effects) = (self.ends(), Vec::new());
+        for &(range, records) in runs {
+            let end = ends.get_mut(range).ok_or(Error::NoSuchRange { range })?;
+            effects
+                .append(&mut records_of(range, *end, records).map_err(|what| Error::Unfit { range, what })?);
+            *end += records.len() as u64;
+        }
+        let all_ranges = core.all_ranges.lock();
         core.poison.check()?;
-        let state = core.ranges.get(range).ok_or(Error::NoSuchRange { range })?;
-        let mut pending = state.pending.lock();
-        let effects =
-            records_of(range, pending.end(), records).map_err(|what| Error::Unfit { range, what })?;
-        let appended = pending.append_records(records);
-        drop(pending);
-        core.writer_signal.raise_after_lock(if appended.backpressure { Urgency::Now } else { Urgency::Soon });
+        let mut appended = Appended { generation: self.generation(), backpressure: false };
+        for &(range, records) in runs {
+            appended.backpressure |= core.ranges[range].pending.lock().append_records(records).backpressure;
+        }
+        drop(all_ranges);
+        core.appended(appended);
         Ok(Unapplied { effects, appended })
     }
 

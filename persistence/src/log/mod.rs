@@ -6,7 +6,9 @@
 //! - [`writer`]: writes the pending effects of all ranges.
 //! - [`reader`]: reads increments in order. [`tail`]: tells a torn tail from damage.
 //! - [`rewrite`]: turns a log into a base. [`piece`]: reads a piece of the log, for a replica.
+//!   [`backlog`]: merges the pieces of all ranges.
 
+pub(crate) mod backlog;
 pub(crate) mod pending;
 pub(crate) mod piece;
 pub(crate) mod reader;

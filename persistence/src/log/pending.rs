@@ -6,7 +6,9 @@ use shared::limits::RANGE_PENDING_BYTES_MAX;
 use shared::slot::Slot;
 
 use super::LogFile;
+use crate::dependency::DEPENDENCY_BYTES;
 use crate::generation::{Appended, Generation};
+use crate::record::DEPENDENCY_SLOT;
 use crate::record_buffer::{BadItem, RecordBuffer};
 
 #[derive(Debug)]
@@ -16,6 +18,9 @@ pub(crate) struct Pending {
     generation: Generation,
     /// Increments that the writer must switch to, in order. There is nearly always none, and at most one.
     next_logs: Vec<NextLog>,
+    /// Position of the dependency in the records, if they hold a part of a write over several slots. The
+    /// writer fills it in.
+    dependency: Option<usize>,
 }
 
 /// An increment that the writer must switch to.
@@ -30,7 +35,8 @@ pub(crate) struct NextLog {
 impl Pending {
     /// An empty buffer for a log stream that ends at this offset.
     pub(crate) fn new(end: u64) -> Pending {
-        Pending { records: RecordBuffer::new(end), generation: Generation(1), next_logs: Vec::new() }
+        let records = RecordBuffer::new(end);
+        Pending { records, generation: Generation(1), next_logs: Vec::new(), dependency: None }
     }
 
     #[inline]
@@ -44,6 +50,15 @@ impl Pending {
             generation: self.generation,
             backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX,
         })
+    }
+
+    /// Appends an effect that is a part of a write over several slots.
+    pub(crate) fn append_part(&mut self, slot: Slot, effect: &[u8]) -> Result<Appended, BadItem> {
+        if self.dependency.is_none() {
+            self.records.push(DEPENDENCY_SLOT, |bytes| bytes.extend_from_slice(&[0; DEPENDENCY_BYTES]))?;
+            self.dependency = Some(self.records.len() - DEPENDENCY_BYTES);
+        }
+        self.append(slot, |bytes| bytes.extend_from_slice(effect))
     }
 
     /// Appends complete, sealed records of another node's log, unchanged.
@@ -66,18 +81,20 @@ impl Pending {
     pub(crate) fn switch(&mut self, next: NextLog) -> Generation {
         if let Some(start) = next.restart {
             self.records = RecordBuffer::new(start);
+            self.dependency = None;
         }
         self.next_logs.push(next);
         self.generation
     }
 
     /// Moves the pending records to `into`, which must be empty; they still lack their CRC. What is appended
-    /// later belongs to the generation `next`.
-    pub(crate) fn take(&mut self, next: Generation, into: &mut Vec<u8>) -> Vec<NextLog> {
+    /// later belongs to the generation `next`. Returns the position of their dependency, and the increments
+    /// to switch to.
+    pub(crate) fn take(&mut self, next: Generation, into: &mut Vec<u8>) -> (Option<usize>, Vec<NextLog>) {
         self.generation = next;
         if !self.records.is_empty() {
             self.records.take(into);
         }
-        std::mem::take(&mut self.next_logs)
+        (self.dependency.take(), std::mem::take(&mut self.next_logs))
     }
 }

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use shared::rt::fs::File;
 use shared::slot::Slot;
 
+use crate::dependency::Dependency;
 use crate::error::{Doing, Error};
 use crate::header::{BadHeader, HEADER_BYTES, Header, Kind, VERSION};
 use crate::layout::RangeFolder;
 use crate::log::tail::Tail;
 use crate::manifest::Manifest;
-use crate::record::{Item, Items};
+use crate::record::{DEPENDENCY_SLOT, Item, Items, RECORD_HEADER_BYTES};
 use crate::record_reader::{Next, RecordReader};
 
 /// An increment as found on the disk.
@@ -19,6 +20,8 @@ use crate::record_reader::{Next, RecordReader};
 pub(crate) struct Found {
     pub(crate) number: u64,
     pub(crate) path: PathBuf,
+    /// Offset in the log stream at which it starts.
+    pub(crate) start: u64,
     /// Length of the file, bytes.
     pub(crate) length: u64,
     /// Length of the valid part, bytes, including the header. 0: even the header is not valid.
@@ -33,18 +36,30 @@ pub(crate) struct Walked {
     pub(crate) end: u64,
 }
 
-/// An effect and its position in the log stream.
-pub(crate) struct Effect<'a> {
-    pub(crate) slot: Slot,
-    pub(crate) position: u64,
-    pub(crate) bytes: &'a [u8],
+impl Walked {
+    /// Makes the valid part end at this offset, at which a record begins or the log ends.
+    pub(crate) fn end_at(&mut self, end: u64) {
+        self.end = end;
+        for found in &mut self.increments {
+            let kept = end.checked_sub(found.start).map_or(0, |bytes| HEADER_BYTES as u64 + bytes);
+            found.valid = found.valid.min(kept);
+        }
+    }
 }
 
-/// Hands every effect of the range to `each`, in order. Changes nothing on the disk.
+/// An item of a log.
+pub(crate) enum Logged<'a> {
+    /// An effect, with its position in the log stream.
+    Effect { slot: Slot, position: u64, bytes: &'a [u8] },
+    /// A dependency, with the offset of its record.
+    Dependency { record: u64, dependency: Dependency },
+}
+
+/// Hands every item of the range to `each`, in order. Changes nothing on the disk.
 pub(crate) fn walk(
     folder: &RangeFolder,
     manifest: &Manifest,
-    mut each: impl FnMut(Effect<'_>) -> Result<(), String>,
+    mut each: impl FnMut(Logged<'_>) -> Result<(), String>,
 ) -> Result<Walked, Error> {
     let mut increments = find(folder, manifest)?;
     let mut end = manifest.start;
@@ -52,6 +67,7 @@ pub(crate) fn walk(
     for index in 0..increments.len() {
         let followed = increments[index + 1..].iter().any(|later| later.length > 0);
         let increment = &mut increments[index];
+        increment.start = end;
         // An empty file: the writer never switched to it. If it had held something, the start of the next one
         // would not fit.
         if increment.length > 0 {
@@ -74,7 +90,7 @@ fn find(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<Found>, Error> 
     let found = |number: &u64| {
         let path = folder.log(*number);
         match shared::rt::fs::metadata(&path) {
-            Ok(metadata) => Ok(Found { number: *number, path, length: metadata.len(), valid: 0 }),
+            Ok(metadata) => Ok(Found { number: *number, path, start: 0, length: metadata.len(), valid: 0 }),
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 Err(Error::damaged(&path, 0, "the file is missing, but the manifest names it"))
             }
@@ -99,7 +115,7 @@ struct IncrementPosition<'a> {
 fn walk_one(
     position: &IncrementPosition<'_>,
     increment: &mut Found,
-    each: &mut impl FnMut(Effect<'_>) -> Result<(), String>,
+    each: &mut impl FnMut(Logged<'_>) -> Result<(), String>,
 ) -> Result<u64, Error> {
     let &IncrementPosition { folder, start, .. } = position;
     let path = &increment.path;
@@ -187,17 +203,24 @@ fn walk_items(
     at: u64,
     offset: u64,
     payload: &[u8],
-    each: &mut impl FnMut(Effect<'_>) -> Result<(), String>,
+    each: &mut impl FnMut(Logged<'_>) -> Result<(), String>,
 ) -> Result<(), Error> {
     for item in Items::new(payload) {
         let Ok(Item { slot, at: item_at, bytes }) = item else {
             return Err(Error::damaged(path, at, "the items do not fill the record"));
         };
-        let Some(slot) = Slot::new(slot).filter(|slot| slot.range() == folder.range) else {
-            return Err(Error::damaged(path, at, format!("slot {slot} does not belong to the range")));
+        let logged = if slot == DEPENDENCY_SLOT {
+            let malformed = || Error::damaged(path, at, "a dependency is malformed");
+            let dependency = Dependency::decode(bytes).ok_or_else(malformed)?;
+            Logged::Dependency { record: offset - RECORD_HEADER_BYTES as u64, dependency }
+        } else {
+            let Some(slot) = Slot::new(slot).filter(|slot| slot.range() == folder.range) else {
+                return Err(Error::damaged(path, at, format!("slot {slot} does not belong to the range")));
+            };
+            let position = offset + item_at as u64;
+            Logged::Effect { slot, position, bytes }
         };
-        let effect = Effect { slot, position: offset + item_at as u64, bytes };
-        each(effect).map_err(|reason| Error::Replay { file: path.to_path_buf(), offset: at, reason })?;
+        each(logged).map_err(|reason| Error::Replay { file: path.to_path_buf(), offset: at, reason })?;
     }
     Ok(())
 }

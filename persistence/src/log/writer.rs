@@ -7,6 +7,7 @@ use shared::limits::{RANGE_PENDING_BYTES_KEPT, RANGES};
 
 use super::LogFile;
 use super::pending::NextLog;
+use crate::dependency;
 use crate::error::Error;
 use crate::generation::Generation;
 use crate::header::{HEADER_BYTES, Header, Kind};
@@ -66,15 +67,22 @@ impl Writer {
     /// written.
     pub(crate) fn take(&mut self, mode: WriteMode) -> Result<Generation, Error> {
         self.core.writer_signal.clear();
+        let (mut dependencies, mut next_logs) = ([None; RANGES], Vec::new());
+        let all_ranges = self.core.all_ranges.lock();
         self.core.poison.check()?;
         // An append to a buffer that is not taken yet still belongs to `generation`, and its buffer says so.
         let generation = Generation(self.core.open_generation.fetch_add(1, Ordering::AcqRel));
-        for range in 0..RANGES {
-            if let Err(error) = self.write_range(range, Generation(generation.0 + 1), mode) {
-                self.core.poison(&error);
-                return Err(error);
-            }
+        for (range, (state, taken)) in self.core.ranges.iter().zip(&mut self.taken).enumerate() {
+            let (dependency, logs) = state.pending.lock().take(Generation(generation.0 + 1), taken);
+            dependencies[range] = dependency;
+            next_logs.extend(logs.into_iter().map(|log| (range, log)));
         }
+        drop(all_ranges);
+        let ends = std::array::from_fn(|range| self.increments[range].end + self.taken[range].len() as u64);
+        dependency::fill_in(&mut self.taken, &dependencies, &ends);
+        self.write_taken(generation, mode)
+            .and_then(|()| next_logs.into_iter().try_for_each(|(range, log)| self.switch(range, log)))
+            .inspect_err(|error| self.core.poison(error))?;
         Ok(generation)
     }
 
@@ -84,30 +92,38 @@ impl Writer {
         self.increments[range].log.flush().inspect_err(|error| self.core.poison(error))
     }
 
-    fn write_range(&mut self, range: usize, next: Generation, mode: WriteMode) -> Result<(), Error> {
-        let state = &self.core.ranges[range];
-        let (increment, taken) = (&mut self.increments[range], &mut self.taken[range]);
-        let next_logs = state.pending.lock().take(next, taken);
-        if !taken.is_empty() {
+    fn write_taken(&mut self, generation: Generation, mode: WriteMode) -> Result<(), Error> {
+        for (range, taken) in self.taken.iter_mut().enumerate().filter(|(_, taken)| !taken.is_empty()) {
             seal(taken);
-            let wrote_header = increment.write(range, taken, mode)?;
+            let wrote_header = self.increments[range].write(range, taken, mode)?;
             let bytes = taken.len() + if wrote_header { HEADER_BYTES } else { 0 };
-            state.log_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
-            state.written(&increment.log, increment.end);
-            self.core.followers.wrote(range, Generation(next.0 - 1), taken);
+            self.core.ranges[range].log_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        }
+        // The syncer and the followers get whole generations, so that they never end within a write.
+        let runs = self.taken.iter().map(Vec::as_slice).enumerate().filter(|(_, run)| !run.is_empty());
+        let all_ranges = self.core.all_ranges.lock();
+        for (range, _) in runs.clone() {
+            self.core.ranges[range].written(&self.increments[range].log, self.increments[range].end);
+        }
+        drop(all_ranges);
+        self.core.followers.wrote(generation, runs);
+        for taken in &mut self.taken {
             taken.clear();
             taken.shrink_to(RANGE_PENDING_BYTES_KEPT);
         }
-        for next_log in next_logs {
-            let restart = next_log.restart;
-            increment.switch(next_log)?;
-            if let Some(start) = restart {
-                increment.end = start;
-                state.restarted(start);
-                self.core.followers.restarted(range, start);
-            }
-            state.increment_start.store(increment.end, Ordering::Release);
+        Ok(())
+    }
+
+    fn switch(&mut self, range: usize, next_log: NextLog) -> Result<(), Error> {
+        let (state, increment) = (&self.core.ranges[range], &mut self.increments[range]);
+        let restart = next_log.restart;
+        increment.switch(next_log)?;
+        if let Some(start) = restart {
+            increment.end = start;
+            state.restarted(start);
+            self.core.followers.restarted(range, start);
         }
+        state.increment_start.store(increment.end, Ordering::Release);
         Ok(())
     }
 }

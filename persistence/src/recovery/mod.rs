@@ -103,10 +103,24 @@ pub(crate) fn open(
         Err(error) => return Err(error).doing("cannot read", &layout.format()),
     }
     redo(layout)?;
-    let replayed = in_parallel(0..RANGES, |range| range::replay(&layout.range(range), replay))?;
-    let recovered = in_parallel(replayed, |replayed| range::settle(replayed, cut_torn))?;
+    let mut ranges = in_parallel(0..RANGES, |range| range::survey(layout.range(range)))?;
+    if !is_incomplete(layout)? {
+        range::drop_torn_writes(&mut ranges);
+    }
+    in_parallel(&mut ranges, |range| range::replay(range, replay))?;
+    in_parallel(&mut ranges, |range| range::sync(range, cut_torn))?;
+    let recovered = in_parallel(ranges, range::settle)?;
     let ranges = recovered.iter().map(|recovered| recovered.report.clone()).collect();
     Ok((lock, recovered, RecoveryReport { ranges, elapsed: began.elapsed() }))
+}
+
+/// Returns true if the store has the mark of [`Store::mark_incomplete`](crate::Store::mark_incomplete).
+pub(crate) fn is_incomplete(layout: &Layout) -> Result<bool, Error> {
+    match fs::metadata(layout.incomplete()) {
+        Ok(_) => Ok(true),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error).doing("cannot look at", &layout.incomplete()),
+    }
 }
 
 /// Reads the history of a store's logs. It is empty if none was ever recorded.

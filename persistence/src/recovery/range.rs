@@ -5,33 +5,66 @@ use std::path::{Path, PathBuf};
 use shared::rt::fs;
 
 use crate::base::reader::{Cuts, restore};
+use crate::dependency::{self, Dependency};
 use crate::disk;
 use crate::error::{Doing, Error};
 use crate::header::HEADER_BYTES;
+use crate::history::Offsets;
 use crate::layout::{Named, RangeFolder};
 use crate::log::LogFile;
-use crate::log::reader::{Effect, Found, Walked, walk};
+use crate::log::reader::{Found, Logged, Walked, walk};
 use crate::manifest::{Manifest, NotInstalled};
 use crate::recovery::report::{RangeReport, TornTail};
 use crate::recovery::{Recovered, Replay};
 
-/// A range after replay. Nothing was changed on the disk.
+/// A range during recovery.
 #[derive(Debug)]
-pub(super) struct Replayed {
+pub(super) struct Recovering {
     folder: RangeFolder,
     manifest: Manifest,
     walked: Walked,
+    /// The dependencies that a crash may have left unmet, with the offsets of their records.
+    dependencies: Vec<(u64, Dependency)>,
     report: RangeReport,
 }
 
+/// Finds the end of a range's log, and its dependencies. Changes nothing on the disk.
+pub(super) fn survey(folder: RangeFolder) -> Result<Recovering, Error> {
+    let manifest = Manifest::required(&folder)?;
+    refuse_unnamed(&folder, &manifest)?;
+    let (mut walked, mut dependencies) = (Walked { increments: Vec::new(), end: 0 }, Vec::new());
+    if !manifest.receiving {
+        walked = walk(&folder, &manifest, |logged| {
+            if let Logged::Dependency { record, dependency } = logged
+                && record >= manifest.reaches
+            {
+                dependencies.push((record, dependency));
+            }
+            Ok(())
+        })?;
+    }
+    Ok(Recovering { folder, manifest, walked, dependencies, report: RangeReport::default() })
+}
+
+/// Makes the logs end before the writes of which a crash left only a part. Changes nothing on the disk.
+pub(super) fn drop_torn_writes(ranges: &mut [Recovering]) {
+    // A range that is being received has no log that others could depend on.
+    if ranges.iter().any(|range| range.manifest.receiving) {
+        return;
+    }
+    let ends: Offsets = std::array::from_fn(|range| ranges[range].walked.end);
+    let dependencies: Vec<_> = ranges.iter().map(|range| range.dependencies.as_slice()).collect();
+    let ends = dependency::whole_ends(ends, &dependencies);
+    for (range, end) in ranges.iter_mut().zip(ends) {
+        range.walked.end_at(end);
+    }
+}
+
 /// Replays a range. Changes nothing on the disk.
-pub(super) fn replay(folder: &RangeFolder, replay: &impl Replay) -> Result<Replayed, Error> {
-    let manifest = Manifest::required(folder)?;
-    refuse_unnamed(folder, &manifest)?;
-    let mut report = RangeReport::default();
+pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(), Error> {
+    let Recovering { folder, manifest, walked, report, .. } = range;
     if manifest.receiving {
-        let walked = Walked { increments: Vec::new(), end: 0 };
-        return Ok(Replayed { folder: folder.clone(), manifest, walked, report });
+        return Ok(());
     }
     let cuts = match manifest.base {
         None => Cuts::none(folder.range),
@@ -47,7 +80,11 @@ pub(super) fn replay(folder: &RangeFolder, replay: &impl Replay) -> Result<Repla
         let what = format!("the base was dumped at offset {}, beyond its end", cuts.highest());
         return Err(Error::damaged(&folder.manifest(), 0, what));
     }
-    let walked = walk(folder, &manifest, |Effect { slot, position, bytes }| {
+    walk(folder, manifest, |logged| {
+        let Logged::Effect { slot, position, bytes } = logged else { return Ok(()) };
+        if position >= walked.end {
+            return Ok(());
+        }
         if cuts.cover(slot, position) {
             report.covered += 1;
             return Ok(());
@@ -59,24 +96,30 @@ pub(super) fn replay(folder: &RangeFolder, replay: &impl Replay) -> Result<Repla
         }
         replay.effect(slot, bytes)
     })?;
-    Ok(Replayed { folder: folder.clone(), manifest, walked, report })
+    Ok(())
 }
 
-/// Settles a range on the disk, once every range is known to be good. Cuts off a torn end, removes the files
-/// of unfinished steps, and records how far the log reaches.
-pub(super) fn settle(replayed: Replayed, cut_torn: bool) -> Result<Recovered, Error> {
-    let Replayed { folder, mut manifest, walked, mut report } = replayed;
+/// Cuts off the torn end of a log and makes the rest durable, once every range is known to be good.
+pub(super) fn sync(range: &mut Recovering, cut_torn: bool) -> Result<(), Error> {
+    // The last increment comes first. After a crash in between, each must still start where the one before
+    // ends.
+    for found in range.walked.increments.iter().rev() {
+        range.report.bytes += found.valid;
+        if let Some(torn) = settle_log(found, cut_torn)? {
+            range.report.torn = Some(torn);
+        }
+    }
+    Ok(())
+}
+
+/// Removes the files of unfinished steps, and records how far the log reaches. The logs of all ranges must be
+/// durable, because dependencies before that offset are never checked again.
+pub(super) fn settle(range: Recovering) -> Result<Recovered, Error> {
+    let Recovering { folder, mut manifest, walked, mut report, .. } = range;
     if manifest.receiving {
         return empty(folder, &manifest, report);
     }
-    let mut last = None;
-    for found in &walked.increments {
-        report.bytes += found.valid;
-        if let Some(torn) = settle_log(found, cut_torn)? {
-            report.torn = Some(torn);
-        }
-        last = Some(found);
-    }
+    let last = walked.increments.last();
     report.removed = remove_unnamed(&folder, &manifest)?;
     note_end(&folder, &mut manifest, walked.end)?;
     let last = last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "no increment is named"))?;

@@ -29,7 +29,7 @@ impl Side {
 
     fn take(&self, range: usize, records: &[u8]) -> Result<(), Error> {
         let effect = |slot: Slot, _: u64, bytes: &[u8]| self.keyspace.effect(slot, bytes);
-        let unapplied = self.store.append_records(range, records)?;
+        let unapplied = self.store.append_records(&[(range, records)])?;
         self.store.apply(unapplied, effect).map(drop)
     }
 
@@ -189,7 +189,7 @@ fn a_range_in_receipt_counts_as_empty_until_it_is_whole_whenever_a_crash_comes()
 fn to_log_only(from: &Side, to: &Side, follower: &mut Follower) {
     from.written();
     for run in follower.take().unwrap().runs {
-        let _log_only = to.store.append_records(run.range, &run.bytes).unwrap();
+        let _log_only = to.store.append_records(&[(run.range, &run.bytes)]).unwrap();
     }
     to.written();
 }

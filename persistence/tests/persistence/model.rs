@@ -28,6 +28,13 @@ impl Keyspace {
         Ok(appended)
     }
 
+    /// Adds a number to the lists of several slots as one write. No other thread may use the keyspace.
+    pub(crate) fn add_to_all(&self, store: &Store, slots: &[u16], number: u64) {
+        let (slots, bytes) = (slots.iter().copied().map(slot), number.to_le_bytes());
+        store.append_atomic(slots.clone().map(|slot| (slot, &bytes[..]))).unwrap();
+        slots.for_each(|slot| self.effect(slot, &bytes).unwrap());
+    }
+
     /// Dumps a slot, as [`Store::rewrite`] requires. The only entry is the whole list.
     pub(crate) fn dump(&self, slot: Slot, dump: SlotDump<'_>) {
         let range = self.ranges[slot.range()].lock();

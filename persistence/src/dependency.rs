@@ -1,0 +1,96 @@
+//! Dependencies between the logs of ranges. They make a write over several slots atomic: FORMAT.md, "Writes
+//! over several slots".
+
+use shared::limits::RANGES;
+
+use crate::history::Offsets;
+use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader};
+
+/// Length of an encoded dependency, bytes.
+pub(crate) const DEPENDENCY_BYTES: usize = 17;
+
+/// The condition under which a record counts: the log of a range reaches an offset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Dependency {
+    /// Sum of the ends of all logs after the record's generation. It orders generations across ranges.
+    pub(crate) order: u64,
+    pub(crate) range: usize,
+    pub(crate) end: u64,
+}
+
+impl Dependency {
+    fn encode(self) -> [u8; DEPENDENCY_BYTES] {
+        let mut bytes = [0; DEPENDENCY_BYTES];
+        bytes[..8].copy_from_slice(&self.order.to_le_bytes());
+        bytes[8..16].copy_from_slice(&self.end.to_le_bytes());
+        bytes[16] = self.range as u8;
+        bytes
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Dependency> {
+        let (order, rest) = bytes.split_first_chunk()?;
+        let (end, &[range]) = rest.split_first_chunk()? else { return None };
+        let (order, end, range) = (u64::from_le_bytes(*order), u64::from_le_bytes(*end), usize::from(range));
+        (range < RANGES).then_some(Dependency { order, range, end })
+    }
+
+    /// The dependencies in a run of records. The CRC is not checked.
+    pub(crate) fn all_in(mut records: &[u8]) -> impl Iterator<Item = Dependency> {
+        let payloads = std::iter::from_fn(move || {
+            let (header, rest) = records.split_first_chunk::<RECORD_HEADER_BYTES>()?;
+            let (payload, next) = rest.split_at_checked(RecordHeader::decode(header).length as usize)?;
+            records = next;
+            Some(payload)
+        });
+        let items = payloads.flat_map(Items::new).flatten();
+        items.filter(|item| item.slot == DEPENDENCY_SLOT).filter_map(|item| Dependency::decode(item.bytes))
+    }
+}
+
+/// Fills in the dependencies of one generation. `places` has their positions in `records`, and `ends` the end
+/// of each log after the generation. They form a ring, so each of them depends on all others.
+pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES], ends: &Offsets) {
+    let order = ends.iter().sum();
+    let ring = places.iter().enumerate().filter_map(|(range, place)| Some((range, (*place)?)));
+    for ((range, place), (next, _)) in ring.clone().zip(ring.cycle().skip(1)) {
+        let dependency = Dependency { order, range: next, end: ends[next] };
+        records[range][place..][..DEPENDENCY_BYTES].copy_from_slice(&dependency.encode());
+    }
+}
+
+/// The offsets that the logs must reach before some records count.
+#[derive(Debug, Default)]
+pub struct RequiredEnds(Offsets);
+
+impl RequiredEnds {
+    /// Adds the dependencies of these records. Returns true if they have any.
+    pub fn add(&mut self, records: &[u8]) -> bool {
+        let mut any = false;
+        for Dependency { range, end, .. } in Dependency::all_in(records) {
+            self.0[range] = self.0[range].max(end);
+            any = true;
+        }
+        any
+    }
+
+    /// Returns true if a log that ends here is long enough.
+    pub fn is_met(&self, range: usize, end: u64) -> bool {
+        end >= self.0[range]
+    }
+}
+
+/// The greatest offsets, at most `ends`, up to which the logs hold only whole writes. Each range has a list
+/// of its dependencies, in order, with the offsets of their records.
+pub(crate) fn whole_ends(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
+    loop {
+        let broken = dependencies.iter().enumerate().find_map(|(range, list)| {
+            let kept = list.iter().take_while(|(record, _)| *record < ends[range]);
+            let mut unmet = kept.filter(|(_, dependency)| dependency.end > ends[dependency.range]);
+            unmet.next().map(|(record, _)| (range, *record))
+        });
+        match broken {
+            Some((range, record)) => ends[range] = record,
+            None => return ends,
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Reads pieces of several logs for a replica, in an order that keeps the parts of a write together.
+
+use super::piece::LogPiece;
+use crate::dependency::{Dependency, RequiredEnds};
+use crate::error::Error;
+
+/// The records that a replica lacks, of all ranges.
+///
+/// A replica holds records back until their dependencies are met. In this order, it never has to hold much
+/// more than one generation.
+#[derive(Debug, Default)]
+pub struct Backlog {
+    /// The pieces that have a record left.
+    sources: Vec<Source>,
+    required: RequiredEnds,
+}
+
+#[derive(Debug)]
+struct Source {
+    range: usize,
+    piece: LogPiece,
+    /// The next record, and its offset.
+    record: Vec<u8>,
+    offset: u64,
+    /// The order of its dependency, if it has one.
+    order: Option<u64>,
+}
+
+impl Source {
+    /// Reads the next record. Returns false if none is left.
+    fn advance(&mut self) -> Result<bool, Error> {
+        self.offset += self.record.len() as u64;
+        self.record.clear();
+        let more = self.piece.read(&mut self.record, 1)?;
+        self.order = Dependency::all_in(&self.record).next().map(|dependency| dependency.order);
+        Ok(more)
+    }
+}
+
+impl Backlog {
+    /// Adds the piece of a range, which begins at `offset`.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`LogPiece::read`].
+    pub fn add(&mut self, range: usize, offset: u64, piece: LogPiece) -> Result<(), Error> {
+        let mut source = Source { range, piece, record: Vec::new(), offset, order: None };
+        if source.advance()? {
+            self.sources.push(source);
+        }
+        Ok(())
+    }
+
+    /// Replaces the contents of `into` by the next records of one range, up to about `bytes` bytes. Returns
+    /// the range, or `None` if nothing is left.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`LogPiece::read`].
+    pub fn read(&mut self, into: &mut Vec<u8>, bytes: usize) -> Result<Option<usize>, Error> {
+        into.clear();
+        let Some(index) = self.next_source() else { return Ok(None) };
+        let range = self.sources[index].range;
+        loop {
+            let source = &mut self.sources[index];
+            into.extend_from_slice(&source.record);
+            self.required.add(&source.record);
+            if !source.advance()? {
+                self.sources.remove(index);
+                return Ok(Some(range));
+            }
+            // A record with a dependency begins a run, so the replica can apply everything before it.
+            if into.len() >= bytes || source.order.is_some() || self.next_source() != Some(index) {
+                return Ok(Some(range));
+            }
+        }
+    }
+
+    /// Chooses the next record: one that the replica waits for, else one without a dependency, else the
+    /// oldest.
+    fn next_source(&self) -> Option<usize> {
+        let rank = |source: &Source| (self.required.is_met(source.range, source.offset), source.order);
+        (0..self.sources.len()).min_by_key(|index| rank(&self.sources[*index]))
+    }
+}
