@@ -3,7 +3,8 @@
 use std::io::Write;
 use std::process::ExitCode;
 
-use rustix::process::{Resource, getrlimit, setrlimit};
+use rustix::fs::{Mode, chmod};
+use rustix::process::{Resource, getrlimit, setrlimit, umask};
 
 use crate::config::{Config, Settings, directives};
 use crate::rebalance::{self, Arguments};
@@ -89,7 +90,7 @@ fn run(args: impl Iterator<Item = String>) -> Result<(), String> {
     } else if in_background {
         background::leave_terminal()?;
     }
-    let signals = prepare(&settings, 1)?;
+    let signals = prepare(std::slice::from_ref(&settings))?;
     let node = RunningNode::start(settings).map_err(|error| error.to_string())?;
     if in_background {
         background::ready();
@@ -111,8 +112,7 @@ fn config(settings: &Settings) -> Result<Config, String> {
 
 fn run_local(args: impl Iterator<Item = String>) -> Result<(), String> {
     let arguments = local::Arguments::of(args)?;
-    let first = arguments.settings.first().ok_or("a cluster has at least one node")?;
-    let signals = prepare(first, arguments.settings.len() as u64)?;
+    let signals = prepare(&arguments.settings)?;
     let nodes = local::start(&arguments).map_err(|error| error.to_string())?;
     let primaries = arguments.primaries;
     serve(signals, nodes, async move |nodes| local::form::form(nodes, primaries).await)
@@ -134,14 +134,16 @@ fn run_rebalance(args: impl Iterator<Item = String>) -> ExitCode {
 }
 
 /// Prepares the process. This is done once, for any number of nodes.
-fn prepare(settings: &Settings, nodes: u64) -> Result<Signals, String> {
+fn prepare(nodes: &[Settings]) -> Result<Signals, String> {
+    let settings = nodes.first().ok_or("a cluster has at least one node")?;
     let config = config(settings)?;
     logging::start(&config).map_err(|error| format!("Can't open the log file: {error}"))?;
     settings.notes.iter().for_each(|note| tracing::warn!("{note}"));
     if !config.appendonly {
         tracing::warn!("appendonly is no: what the node is told is gone when it ends");
     }
-    allow_files(nodes * (config.maxclients as u64 + OTHER_FILES));
+    keep_private(nodes)?;
+    allow_files(nodes.len() as u64 * (config.maxclients as u64 + OTHER_FILES));
     Signals::hear().map_err(|error| format!("cannot wait for signals: {error}"))
 }
 
@@ -153,6 +155,23 @@ fn serve(
 ) -> Result<(), String> {
     signals.wait(&nodes, meanwhile(&nodes));
     nodes.into_iter().try_for_each(|node| node.stop().map_err(|error| error.to_string()))
+}
+
+/// Makes new files and folders accessible to their owner only, and closes what earlier versions left open.
+/// `dir` itself stays as it is, because it may hold other things.
+fn keep_private(nodes: &[Settings]) -> Result<(), String> {
+    umask(Mode::RWXG | Mode::RWXO);
+    for settings in nodes {
+        let config = config(settings)?;
+        let store = config.dir.join(&config.appenddirname);
+        // A folder without this file is no store. It may be that of Redis.
+        if store.join("format").exists()
+            && let Err(error) = chmod(&store, Mode::RWXU)
+        {
+            tracing::warn!(%error, folder = %store.display(), "others may be able to read the data");
+        }
+    }
+    Ok(())
 }
 
 /// Raises the limit of open files as far as necessary and allowed.

@@ -423,8 +423,8 @@ impl<'c> KeyContext<'c> {
         self.effects.wait = Some(WaitForKeys { keys, timeout_ms, again });
     }
 
-    /// Logs these arguments instead of the original request. Each call adds one command. If no key has
-    /// changed, nothing is logged.
+    /// Logs these arguments instead of the original request. Each call adds one command. Its first
+    /// argument is a key, and its other keys lie in the same slot.
     pub fn effect(&mut self, words: &[&[u8]]) {
         self.effects.effect(words);
     }

@@ -62,7 +62,7 @@ pub struct PendingEffects {
     pub(crate) borrowed: Keys,
     /// Position of each borrowed value.
     pub(crate) positions: Vec<EntryPosition>,
-    /// Changed keys. They are recorded only if each is logged by itself.
+    /// Keys that the current command changed. They are recorded only with `several_slots`.
     pub(crate) changed: Keys,
     /// Keys that waiting clients may use now.
     pub(crate) ready: Keys,
@@ -70,10 +70,12 @@ pub struct PendingEffects {
     pub(crate) changes: usize,
     /// True if the current command named its own effect.
     pub(crate) explicit: bool,
-    /// True if the command may change keys in several slots. Then the log gets the new value of each changed
-    /// key, because the logs of the slots are read independently.
-    pub(crate) each_key: bool,
-    /// Slots whose keys were all removed. This happened before the changes in `changed`.
+    /// True if the command or transaction may change keys in several slots. Then each effect names keys of
+    /// one slot only, because the logs of the slots are read independently.
+    pub(crate) several_slots: bool,
+    /// With `several_slots`, the parts of `payload`: the slot of each, and the position at which it ends.
+    parts: Vec<(Slot, usize)>,
+    /// Slots whose keys were all removed.
     pub(crate) flushed: Vec<Slot>,
     /// The removed tables. They are dropped after the locks are released, because that takes long.
     pub(crate) removed: Vec<Box<[SlotTable]>>,
@@ -109,7 +111,8 @@ impl Default for PendingEffects {
             ready: Keys::default(),
             changes: 0,
             explicit: false,
-            each_key: false,
+            several_slots: false,
+            parts: Vec::new(),
             flushed: Vec::new(),
             removed: Vec::new(),
             published: Keys::default(),
@@ -128,13 +131,13 @@ impl Default for PendingEffects {
 impl PendingEffects {
     /// Clears everything for a new command or transaction.
     #[inline]
-    pub(crate) fn start(&mut self, each_key: bool) {
+    pub(crate) fn start(&mut self, several_slots: bool) {
         self.payload.clear();
         self.ready.clear();
-        self.changed.clear();
+        self.parts.clear();
         self.published.clear();
         self.keyspace_events.clear();
-        self.each_key = each_key;
+        self.several_slots = several_slots;
         self.flushed.clear();
         self.next_command();
     }
@@ -142,6 +145,7 @@ impl PendingEffects {
     /// Prepares for the next command of a transaction.
     #[inline]
     pub(crate) fn next_command(&mut self) {
+        self.changed.clear();
         self.borrowed.clear();
         self.positions.clear();
         self.touched.clear();
@@ -156,23 +160,28 @@ impl PendingEffects {
     pub(crate) fn appended(&mut self, appended: Option<Appended>) {
         if let Some(new) = appended {
             let backpressure = new.backpressure || self.appended.is_some_and(|old| old.backpressure);
-            self.appended = Some(Appended { backpressure, ..new });
+            // Of two ranges, the one that is appended to later may still be in the earlier generation.
+            let generation = self.appended.map_or(new.generation, |old| old.generation.max(new.generation));
+            self.appended = Some(Appended { generation, backpressure });
         }
     }
 
     #[inline]
     pub(crate) fn changed(&mut self, slot: Slot, key: &[u8]) {
         self.changes += 1;
-        if self.each_key {
+        if self.several_slots {
             self.changed.push(slot, key);
         }
     }
 
     /// Records that all keys of these slots were removed.
     pub(crate) fn flushed(&mut self, slots: Vec<Slot>, removed: Box<[SlotTable]>) {
+        for slot in &slots {
+            self.encode(&[b"FLUSHALL"]);
+            self.end_part(*slot);
+        }
         self.flushed.extend(slots);
         self.removed.push(removed);
-        self.changed.clear();
         self.changes += 1;
         self.explicit = true;
     }
@@ -193,18 +202,34 @@ impl PendingEffects {
 
     /// Logs the removal of an expired key, before the effect of the command.
     pub(crate) fn expired(&mut self, slot: Slot, key: &[u8]) {
-        if self.each_key {
-            self.changed.push(slot, key);
-        } else {
-            self.encode(&[b"DEL", key]);
+        self.encode(&[b"DEL", key]);
+        self.end_part(slot);
+    }
+
+    /// Adds an effect that a command names itself. Its first argument is a key.
+    pub(crate) fn effect(&mut self, words: &[&[u8]]) {
+        self.explicit = true;
+        self.encode(words);
+        if let (true, [_, key, ..]) = (self.several_slots, words) {
+            self.end_part(Slot::of_key(key));
         }
     }
 
-    pub(crate) fn effect(&mut self, words: &[&[u8]]) {
-        self.explicit = true;
-        if !self.each_key {
-            self.encode(words);
+    /// Assigns to a slot what was added to `payload` since the last part.
+    pub(crate) fn end_part(&mut self, slot: Slot) {
+        match self.parts.last_mut() {
+            _ if !self.several_slots => {}
+            Some((last, end)) if *last == slot => *end = self.payload.len(),
+            _ => self.parts.push((slot, self.payload.len())),
         }
+    }
+
+    /// Returns the effects of each part with its slot, in order.
+    pub(crate) fn parts(&self) -> impl ExactSizeIterator<Item = (Slot, &[u8])> {
+        let mut start = 0;
+        self.parts
+            .iter()
+            .map(move |&(slot, end)| (slot, &self.payload[std::mem::replace(&mut start, end)..end]))
     }
 
     /// Appends a request to the effects.

@@ -47,6 +47,8 @@ pub mod flag {
     /// The command locks partitions itself. So it cannot be in a transaction with commands on keys, for which
     /// EXEC holds the locks.
     pub const LOCKS: u32 = 1 << 20;
+    /// The reply describes all keys at one moment. Without cluster mode, the command holds all partitions.
+    pub const SURVEYS: u32 = 1 << 21;
 }
 
 /// Positions of the keys in a request.

@@ -7,7 +7,7 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 
-use super::effects::note_verbatim;
+use super::effects::note;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::{Args, Clock, CommandSpec, Reply, Request, flag, table};
@@ -109,7 +109,7 @@ fn serve_one(
         reply.cut();
         reply.error(&error);
     }
-    note_verbatim(effects, args);
+    note(node, locks, effects, (&command.spec, args));
     node.stats.unblocked();
     effects.served.push((Arc::clone(client), out));
     true

@@ -3,7 +3,7 @@
 //!
 //! All of this happens under the lock. The handler changes the keyspace, and the effect is appended to the
 //! log. Then clients that waited for a changed key are served, and their effects follow. A transaction does
-//! the same with several handlers and one log record.
+//! the same with several handlers and one write to the log.
 //!
 //! # Layout
 //!
@@ -27,7 +27,7 @@ pub use self::moving::{KeyInTransit, KeysInTransit, check_queued, redirect_block
 pub use self::removal::{empty, evict, expire_key, forget, forget_all, remove_expired};
 
 use self::blocked::enqueue;
-use self::effects::{log, note_verbatim};
+use self::effects::{log, note};
 use self::moving::Decision;
 use self::route::Route;
 use crate::command::key_context::KeyContext;
@@ -59,8 +59,8 @@ pub fn run(
     let mut locks = lock(&node.keyspace, route);
     // This is checked under the lock. Once the node is a replica, only its primary changes keys here.
     let replica = node.replication.is_replica();
-    if replica && spec.has(flag::WRITE) {
-        return Err(CommandError::ReadOnly);
+    if replica {
+        check_on_replica(node, spec)?;
     }
     let clock = Clock { keeps_expired: replica, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
@@ -92,7 +92,7 @@ pub fn run(
         finish(node, &mut locks, effects, slot, None, clock)?;
         return Ok(Outcome::Blocked(wait));
     }
-    let finished = finish(node, &mut locks, effects, slot, Some(args), clock);
+    let finished = finish(node, &mut locks, effects, slot, Some((spec, args)), clock);
     drop(locks);
     effects.removed.clear();
     finished?;
@@ -111,8 +111,8 @@ pub fn run_all<'q>(
 ) -> Result<(), CommandError> {
     let mut locks = lock(&node.keyspace, route);
     let replica = node.replication.is_replica();
-    if replica && queue.clone().any(|(spec, _)| spec.has(flag::WRITE)) {
-        return Err(CommandError::ReadOnly);
+    if replica {
+        queue.clone().try_for_each(|(spec, _)| check_on_replica(node, spec))?;
     }
     let clock = Clock { keeps_expired: replica, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
@@ -120,7 +120,7 @@ pub fn run_all<'q>(
     if let Some(slot) = slot.filter(|slot| !node.view.is_mine(*slot)) {
         moving::may_run_all(node, effects, &mut locks, queue, slot, clock)?;
     }
-    each(&mut Transaction { locks: &mut locks, effects, slot, clock, pubsub: &node.pubsub });
+    each(&mut Transaction { node, locks: &mut locks, effects, slot, clock });
     effects.next_command();
     let finished = finish(node, &mut locks, effects, slot, None, clock);
     drop(locks);
@@ -130,18 +130,18 @@ pub fn run_all<'q>(
 
 /// A running transaction, which holds its locks.
 pub struct Transaction<'t> {
+    node: &'t Node,
     locks: &'t mut (dyn Partitions + 't),
     effects: &'t mut PendingEffects,
     slot: Option<Slot>,
     clock: Clock,
-    pubsub: &'t PubSub,
 }
 
 impl Transaction<'_> {
     /// Removes a key if its deadline has passed, so that clients that watch it learn of the change.
     pub fn expire(&mut self, key: &[u8]) {
         self.effects.next_command();
-        KeyContext::new(self.locks, self.effects, self.slot, self.clock, (false, false), self.pubsub)
+        KeyContext::new(self.locks, self.effects, self.slot, self.clock, (false, false), &self.node.pubsub)
             .peek(key);
     }
 
@@ -153,12 +153,26 @@ impl Transaction<'_> {
     ) -> Result<(), CommandError> {
         self.effects.next_command();
         let reads = !spec.has(flag::WRITE);
-        let context =
-            KeyContext::new(self.locks, self.effects, self.slot, self.clock, (reads, false), self.pubsub);
+        let context = KeyContext::new(
+            self.locks,
+            self.effects,
+            self.slot,
+            self.clock,
+            (reads, false),
+            &self.node.pubsub,
+        );
         let result = context.run(handler, args, reply);
-        note_verbatim(self.effects, args);
+        note(self.node, self.locks, self.effects, (spec, args));
         result
     }
+}
+
+/// Refuses a write on a replica, and a read while a full sync replaces its data.
+fn check_on_replica(node: &Node, spec: &CommandSpec) -> Result<(), CommandError> {
+    if spec.has(flag::WRITE) {
+        return Err(CommandError::ReadOnly);
+    }
+    node.replication.check_whole(spec)
 }
 
 fn lock<'k>(keyspace: &'k Keyspace, route: &Route) -> PartitionLocks<'k> {
@@ -182,7 +196,7 @@ fn finish(
     locks: &mut PartitionLocks<'_>,
     effects: &mut PendingEffects,
     slot: Option<Slot>,
-    last: Option<Args<'_>>,
+    last: Option<(&CommandSpec, Args<'_>)>,
     clock: Clock,
 ) -> Result<(), CommandError> {
     log(node, locks, effects, slot, last, clock)?;

@@ -60,6 +60,8 @@ pub fn route(
     let Some(slot) = first else {
         return Ok(match spec.flags {
             flags if flags & flag::WHOLE != 0 => Route::All,
+            // A walk could see a part of a write over several slots.
+            flags if flags & flag::SURVEYS != 0 && !config.cluster_enabled => Route::All,
             flags if flags & flag::WALKS != 0 => Route::OneByOne,
             _ => Route::NoKeys,
         });

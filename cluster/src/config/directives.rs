@@ -11,6 +11,9 @@ use super::settings::Settings;
 /// Deepest nesting of `include`. It makes a file that includes itself an error.
 const INCLUDE_NESTING_MAX: usize = 16;
 
+/// The location of options.
+const COMMAND_LINE: &str = "command line";
+
 /// One setting as typed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Directive {
@@ -74,12 +77,31 @@ pub fn load(args: impl Iterator<Item = String>) -> Result<Settings, ConfigError>
     for directive in &directives {
         settings.apply(directive).map_err(|reason| directive.wrong(reason))?;
     }
+    keep_what_redis_would(&directives, &mut settings)?;
     Ok(settings)
+}
+
+/// Turns the log on if a file turns it off and leaves the data to snapshots, as the redis.conf of Debian
+/// does. Redis makes snapshots unless it is told `save ""`, and this node makes none.
+fn keep_what_redis_would(directives: &[Directive], settings: &mut Settings) -> Result<(), ConfigError> {
+    let last = |name: &str| directives.iter().rfind(|directive| directive.name == name);
+    let snapshots = last("save").is_none() || settings.get("save") != Some("");
+    if let Some(off) = last("appendonly").filter(|directive| directive.location != COMMAND_LINE)
+        && settings.get("appendonly") == Some("no")
+        && snapshots
+    {
+        settings.put("appendonly", &["yes"]).map_err(|reason| off.wrong(reason))?;
+        settings.notes.push(format!(
+            "{}: 'appendonly' is yes all the same: Redis would keep the data in snapshots, and this node has only its log. With save \"\" it keeps nothing",
+            off.location
+        ));
+    }
+    Ok(())
 }
 
 /// Reads options of the form `--NAME WORD…`. The words end at the next one with two dashes.
 fn options(args: impl Iterator<Item = String>, directives: &mut Vec<Directive>) -> Result<(), ConfigError> {
-    let location = || "command line".to_owned();
+    let location = || COMMAND_LINE.to_owned();
     for arg in args {
         match (arg.strip_prefix("--"), directives.last_mut()) {
             (Some(name), _) if !name.is_empty() => {

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use super::directives::Directive;
-use super::kind::Kind;
 use super::names::{self, Change, Meaning, OLDER, ROWS};
 use super::validated::Config;
 use crate::glob;
@@ -21,9 +20,6 @@ pub struct Settings {
 
 /// Reason why the default of a setting stays, whatever the value.
 type Reason = &'static str;
-
-/// Words of `client-output-buffer-limit` that hold the limits of replicas.
-const REPLICAS_LIMIT: std::ops::Range<usize> = 4..8;
 
 /// Errors of CONFIG SET, in redis-server's words. Nothing was changed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -63,9 +59,15 @@ impl Settings {
 
     /// Applies a directive of the command line or a file. The error is the reason.
     pub(super) fn apply(&mut self, directive: &Directive) -> Result<(), String> {
-        let words: Vec<_> = directive.words.iter().map(String::as_str).collect();
-        if let Some(reason) = self.take(&directive.name, &words)? {
-            self.notes.push(format!("{}: '{}' stays as it is: {reason}", directive.location, directive.name));
+        let Directive { name, words, location } = directive;
+        let words: Vec<_> = words.iter().map(String::as_str).collect();
+        if let Some(reason) = self.take(name, &words)? {
+            self.notes.push(format!("{location}: '{name}' stays as it is: {reason}"));
+        } else if let Some(row) = names::index(name).map(|index| &ROWS[index])
+            && let Meaning::Tuning(reason) = row.4
+            && self.get(name) != Some(row.2)
+        {
+            self.notes.push(format!("{location}: '{name}' has no effect here: {reason}"));
         }
         Ok(())
     }
@@ -81,7 +83,6 @@ impl Settings {
         let row = &ROWS[index];
         let text = row.1.canonical(words, &self.texts[index])?;
         let (text, reason) = match row.4 {
-            Meaning::Works if matches!(row.1, Kind::OutputLimits) => without_replicas_limit(&text, row.2),
             Meaning::Idle(reason) if text != row.2 => (row.2.to_owned(), Some(reason)),
             Meaning::Missing(reason) if text != row.2 => return Err(reason.to_owned()),
             _ => (text, None),
@@ -122,17 +123,6 @@ impl Settings {
     }
 }
 
-/// Replaces the limits of replicas with the defaults, because no others have an effect here.
-fn without_replicas_limit(text: &str, default: &str) -> (String, Option<Reason>) {
-    let (mut words, default): (Vec<_>, Vec<_>) = (text.split(' ').collect(), default.split(' ').collect());
-    let (Some(asked), Some(fixed)) = (words.get_mut(REPLICAS_LIMIT), default.get(REPLICAS_LIMIT)) else {
-        return (text.to_owned(), None);
-    };
-    let reason = (asked != fixed).then_some("a replica that falls behind reads on in the files of the log");
-    asked.copy_from_slice(fixed);
-    (words.join(" "), reason)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -165,8 +155,8 @@ mod tests {
                 "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - argument must be a memory value",
             ),
             (
-                &[("timeout", "3"), ("hz", "50")],
-                "ERR CONFIG SET failed (possibly related to argument 'hz') - each periodic work has a period of its own",
+                &[("timeout", "3"), ("shutdown-timeout", "50")],
+                "ERR CONFIG SET failed (possibly related to argument 'shutdown-timeout') - the node always writes its log to the end before it stops",
             ),
         ] {
             assert_eq!(settings.with(&pairs(wrong)).unwrap_err().to_string(), said);
@@ -180,10 +170,6 @@ mod tests {
         assert!(settings.take("databases", &["16"]).unwrap().is_some());
         assert_eq!(settings.get("databases"), Some("1"));
         assert!(settings.put("unixsocket", &["/tmp/socket"]).is_err());
-        let limits = ["normal", "1", "1", "1", "replica", "5", "5", "5"];
-        assert!(settings.take("client-output-buffer-limit", &limits).unwrap().is_some());
-        let limits = settings.get("client-output-buffer-limit").unwrap();
-        assert!(limits.starts_with("normal 1 1 1 slave 268435456 67108864 60 "), "{limits}");
     }
 
     #[test]

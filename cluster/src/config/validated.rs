@@ -101,6 +101,10 @@ pub struct Config {
     pub appendonly: bool,
     /// Name of the log's folder in `dir`.
     pub appenddirname: String,
+    /// Name of the snapshot that Redis would load from `dir`.
+    pub dbfilename: String,
+    /// Name of the log that Redis before version 7 would load from `dir`.
+    pub appendfilename: String,
     /// Fsync policy of the log.
     pub appendfsync: AppendFsync,
     /// Growth since the last rewrite at which a log is rewritten again, percent; 0 means never.
@@ -272,6 +276,8 @@ impl Config {
             dir: text("dir").into(),
             appendonly: yes("appendonly"),
             appenddirname: owned("appenddirname"),
+            dbfilename: owned("dbfilename"),
+            appendfilename: owned("appendfilename"),
             appendfsync: match text("appendfsync") {
                 "always" => AppendFsync::Always,
                 "no" => AppendFsync::No,

@@ -80,6 +80,17 @@ impl Log {
         }
     }
 
+    /// Appends the effects of one write to the logs of several slots. A crash keeps all of them or none.
+    pub fn append_atomic<'e>(
+        &self,
+        effects: impl Iterator<Item = (Slot, &'e [u8])>,
+    ) -> Result<Option<Appended>, CommandError> {
+        self.store
+            .as_ref()
+            .map(|store| store.append_atomic(effects).map_err(|error| refused(&error)))
+            .transpose()
+    }
+
     /// A planted fault: the reply leaves a moment before its effects are in the log.
     #[cfg(feature = "sim")]
     fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<Appended> {

@@ -124,9 +124,7 @@ impl Node {
     /// Refuses a command that the present state of the node does not allow.
     #[inline]
     pub fn check_state(&self, spec: &CommandSpec, config: &Config) -> Result<(), CommandError> {
-        if self.replication.is_partial() && !spec.has(flag::LOADING) {
-            return Err(CommandError::Loading);
-        }
+        self.replication.check_whole(spec)?;
         if spec.has(flag::WRITE) {
             self.replication.check_write()?;
             self.replication.check_copies(config)?;

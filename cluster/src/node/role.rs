@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::digests::Digests;
 use super::replicas::Feeds;
-use crate::command::CommandError;
+use crate::command::{CommandError, CommandSpec, flag};
 use crate::config::Config;
 use crate::keyspace::Keyspace;
 use crate::log::Log;
@@ -128,6 +128,12 @@ impl Replication {
     #[inline]
     pub fn check_write(&self) -> Result<(), CommandError> {
         if self.is_replica() { Err(CommandError::ReadOnly) } else { Ok(()) }
+    }
+
+    /// Refuses a command that needs the node's data while that is incomplete.
+    #[inline]
+    pub fn check_whole(&self, spec: &CommandSpec) -> Result<(), CommandError> {
+        if self.is_partial() && !spec.has(flag::LOADING) { Err(CommandError::Loading) } else { Ok(()) }
     }
 
     /// Refuses a write if there are too few replicas (`min-replicas-to-write`).
@@ -261,6 +267,9 @@ impl Replication {
 
 /// Empties the ranges whose sync was interrupted.
 fn give_up_parts(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
+    if store.is_incomplete() {
+        tracing::warn!("a full sync was interrupted: this primary has only a part of the data");
+    }
     for range in (0..RANGES).filter(|range| store.is_receiving(*range)) {
         for slot in Slot::of_range(range) {
             let keys = keyspace.lock(slot.partition()).take_slot(slot);
@@ -268,5 +277,5 @@ fn give_up_parts(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::
         }
         store.empty(range)?;
     }
-    Ok(())
+    store.mark_complete()
 }

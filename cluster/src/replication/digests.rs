@@ -26,7 +26,7 @@ use super::entries;
 use super::frame::{Frame, SlotDigest};
 use crate::keyspace::digest::digest;
 use crate::keyspace::entry::Entry;
-use crate::keyspace::{Keyspace, Partition};
+use crate::keyspace::{Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 
 /// Number of keys after which a slot is digested in portions, and a step ends: about 0.2 ms.
@@ -187,8 +187,7 @@ pub(super) struct PrimaryDigest {
 
 impl PrimaryDigest {
     /// Computes the same digest of the data here. The caller must not hold the lock of the partition.
-    fn compare(&self, keyspace: &Keyspace) -> SlotDigest {
-        let partition = keyspace.lock(self.slot.partition());
+    fn compare(&self, partition: &Partition) -> SlotDigest {
         let table = partition.table(self.slot);
         let digest = if self.keys.is_empty() {
             sum(table.iter())
@@ -222,23 +221,30 @@ impl PendingDigests {
     }
 
     /// Compares the digests that are due before this effect of a slot is applied.
-    pub(super) fn before_effect(&mut self, node: &Node, slot: Slot, position: u64) {
-        self.compare(node, |expected| expected.slot == slot && expected.cut <= position);
+    pub(super) fn before_effect(
+        &mut self,
+        node: &Node,
+        locks: &mut dyn Partitions,
+        slot: Slot,
+        position: u64,
+    ) {
+        self.compare(node, locks, |expected| expected.slot == slot && expected.cut <= position);
     }
 
     /// Compares the digests that are due when a range is applied up to this offset.
     pub(super) fn reached(&mut self, node: &Node, range: usize, end: u64) {
-        self.compare(node, |expected| expected.slot.range() == range && expected.cut <= end);
+        let mut locks = PartitionLocks::walking(&node.keyspace);
+        self.compare(node, &mut locks, |expected| expected.slot.range() == range && expected.cut <= end);
     }
 
-    fn compare(&mut self, node: &Node, is_due: impl Fn(&PrimaryDigest) -> bool) {
+    fn compare(&mut self, node: &Node, locks: &mut dyn Partitions, is_due: impl Fn(&PrimaryDigest) -> bool) {
         let digests = &node.replication.digests;
         let mut differs = self.differs;
         self.digests.retain(|expected| {
             if !is_due(expected) {
                 return true;
             }
-            let here = expected.compare(&node.keyspace);
+            let here = expected.compare(locks.partition(expected.slot.partition()));
             digests.checked.fetch_add(1, Ordering::Relaxed);
             if (here.held, here.digest) != (expected.held, expected.digest) {
                 let (slot, range) = (expected.slot, expected.slot.range());
@@ -264,6 +270,7 @@ mod tests {
     use shared::rt::rng::Rng;
 
     use super::*;
+    use crate::keyspace::Keyspace;
     use crate::keyspace::entry::NEVER;
 
     const SLOT: &[u8] = b"{s}";
@@ -297,7 +304,7 @@ mod tests {
             };
             if !portion.is_nothing() {
                 let expected = PrimaryDigest { slot, cut, held, digest, keys: named.to_vec() };
-                let compared = expected.compare(there);
+                let compared = expected.compare(&there.lock(slot.partition()));
                 differ += usize::from((compared.held, compared.digest) != (held, digest));
             }
             match portion.next {

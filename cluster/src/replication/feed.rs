@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use persistence::{Follower, History, LogPiece, Offsets, Store};
+use persistence::{Backlog, Follower, History, Offsets, Store};
 use shared::limits::RANGES;
 use shared::rt::net::{ReadHalf, TcpStream, WriteHalf};
 use shared::rt::task::yield_now;
@@ -213,7 +213,7 @@ impl<'f> Feed<'f> {
     async fn plan(&mut self, replica: &ReplicaState) -> Result<(), FeedError> {
         let (history, ends) = (self.store.history(), *self.follower.starts());
         let agreed = history.agreed(&ends, &replica.history, &replica.ends);
-        let mut pieces: [Option<LogPiece>; RANGES] = Default::default();
+        let mut backlog = Backlog::default();
         let mut modes = [SyncMode::Full; RANGES];
         for range in 0..RANGES {
             // A replica without any byte of the range agrees with every log.
@@ -223,11 +223,10 @@ impl<'f> Feed<'f> {
                 continue;
             }
             if from < ends[range] {
-                pieces[range] = self.store.read_log(range, from, ends[range])?;
+                let Some(piece) = self.store.read_log(range, from, ends[range])? else { continue };
+                backlog.add(range, from, piece)?;
             }
-            if from == ends[range] || pieces[range].is_some() {
-                modes[range] = SyncMode::Partial;
-            }
+            modes[range] = SyncMode::Partial;
         }
         self.active = modes.map(|mode| mode == SyncMode::Partial);
         tracing::info!(
@@ -238,16 +237,14 @@ impl<'f> Feed<'f> {
         self.tell_shard();
         self.write().await?;
         let mut records = Vec::new();
-        for (range, piece) in pieces.into_iter().enumerate() {
-            let Some(mut piece) = piece else { continue };
-            while piece.read(&mut records, WRITE_BYTES)? {
-                Frame::Records { range, bytes: &records }.encode(&mut self.output);
-                records.clear();
+        while let Some(range) = backlog.read(&mut records, WRITE_BYTES)? {
+            Frame::Records { range, bytes: &records }.encode(&mut self.output);
+            if self.output.len() >= WRITE_BYTES {
                 self.ask_life();
                 self.write().await?;
             }
         }
-        Ok(())
+        self.write().await
     }
 
     /// Sends the ranges that need a full sync, one slot at a time. New writes are sent between the slots.

@@ -26,6 +26,38 @@ pub(crate) enum GreetingError {
     Refused(String),
     #[error("sent what is no reply")]
     Protocol,
+    #[error("is no rustidocs-node: a node cannot replicate Redis, Valkey or any other server")]
+    Foreign,
+}
+
+/// Returns an error if the server at this address is certainly no node. One that cannot be reached may be
+/// one.
+pub(crate) async fn refuse_foreign(node: &Node, source: &Source) -> Result<(), GreetingError> {
+    let asked = async {
+        let (mut stream, mut request) = (connect(node, source).await?, Vec::new());
+        // A node refuses this version. Redis knows no such command, and says so even without a password.
+        encode(&mut request, &[b"REPLSYNC", b"0"]);
+        ask(&mut stream, &mut BytesMut::new(), &request, 1).await
+    };
+    match asked.await.map_err(GreetingError::of_replsync) {
+        Err(GreetingError::Foreign | GreetingError::Protocol) => Err(GreetingError::Foreign),
+        _ => Ok(()),
+    }
+}
+
+impl GreetingError {
+    /// Recognises the answer of a server that does not know REPLSYNC.
+    fn of_replsync(self) -> GreetingError {
+        match self {
+            GreetingError::Refused(why) if why.starts_with("ERR unknown command") => GreetingError::Foreign,
+            other => other,
+        }
+    }
+}
+
+async fn connect(node: &Node, source: &Source) -> Result<TcpStream, GreetingError> {
+    let tls = node.tls.for_nodes(node.config().tls.replication)?;
+    Ok(TcpStream::connect_with(&source.host, source.port, tls.as_ref()).await?)
 }
 
 /// Sends a request and returns its answer. AUTH comes first if this node has a password for other nodes
@@ -37,9 +69,19 @@ pub(crate) async fn greet(
     words: &[&[u8]],
 ) -> Result<Value, GreetingError> {
     let mut request = Vec::new();
-    let mut answers = 1 + usize::from(authenticate(node, &mut request));
+    let answers = 1 + usize::from(authenticate(node, &mut request));
     encode(&mut request, words);
-    stream.write_all(&request).await?;
+    ask(stream, input, &request, answers).await
+}
+
+/// Sends this many requests, and returns the answer to the last one.
+async fn ask(
+    stream: &mut TcpStream,
+    input: &mut BytesMut,
+    requests: &[u8],
+    mut answers: usize,
+) -> Result<Value, GreetingError> {
+    stream.write_all(requests).await?;
     let mut decoder = ReplyDecoder::new(Protocol::Resp2);
     loop {
         match decoder.next(input).map_err(|_| GreetingError::Protocol)? {
@@ -85,8 +127,7 @@ pub(super) async fn ask_to_follow(
     source: &Source,
 ) -> Result<(TcpStream, BytesMut, Option<(NodeId, Epoch)>), GreetingError> {
     let encrypted = node.config().tls.replication;
-    let tls = node.tls.for_nodes(encrypted)?;
-    let mut stream = TcpStream::connect_with(&source.host, source.port, tls.as_ref()).await?;
+    let mut stream = connect(node, source).await?;
     let ends: Vec<String> = held(node, store).iter().map(u64::to_string).collect();
     let (version, port) = (LINK_VERSION.to_string(), node.port_for_nodes(encrypted).to_string());
     let (history, ends) = (store.history().encode(), ends.join(" "));
@@ -99,7 +140,7 @@ pub(super) async fn ask_to_follow(
     let words =
         ["REPLSYNC", &version, &port, &history, &ends, &my_id, &store_id, &term, &run].map(str::as_bytes);
     let mut input = BytesMut::new();
-    let answer = greet(node, &mut stream, &mut input, &words).await?;
+    let answer = greet(node, &mut stream, &mut input, &words).await.map_err(GreetingError::of_replsync)?;
     Ok((stream, input, answer.as_str().and_then(named)))
 }
 

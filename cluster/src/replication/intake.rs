@@ -3,19 +3,25 @@
 //! Records are appended as they are, and their effects applied, under one lock for each range. The rewriting
 //! of the range takes the same lock. Otherwise a dump between the two steps would lack effects that the log
 //! already holds.
+//!
+//! Without cluster mode, a write may have parts in several ranges. Its records are held back until all parts
+//! have come, and applied under the locks of all their partitions. A full sync cannot keep writes whole. So
+//! the store is marked as incomplete meanwhile, and the replica answers no reads.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use persistence::{Appended, History, Receive, Store, Unapplied};
+use persistence::{Appended, History, Receive, RequiredEnds, Store, Unapplied};
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 use shared::rt::time;
 use shared::slot::Slot;
 
 use super::digests::{PendingDigests, PrimaryDigest};
 use super::entries;
-use super::frame::{Frame, SyncMode};
+use super::frame::{FRAME_BYTES_MAX, Frame, SyncMode};
+use super::held::HeldRecords;
 use crate::command::Clock;
+use crate::keyspace::PartitionLocks;
 use crate::log::replay::{KeyspaceReplay, write_base_entry};
 use crate::node::Node;
 
@@ -39,6 +45,11 @@ pub enum IntakeError {
     /// The replica has other data at the same offset.
     #[error("range {0} differs from the primary's: it is received anew")]
     Differs(usize),
+    /// The other parts of a write did not come.
+    #[error(
+        "a write over several slots came only in part: no reads are answered until this replica has caught up"
+    )]
+    Torn,
 }
 
 /// The sync state of a range.
@@ -61,6 +72,24 @@ struct FullSync {
     ended: bool,
 }
 
+/// The time for which partitions are locked while effects are applied.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Locking {
+    /// Each effect is a whole write, so readers may come between two of them.
+    EachEffect,
+    /// Readers wait until all effects are applied.
+    Together,
+}
+
+/// Records that the node's data is incomplete from now on.
+fn begin_replacing(node: &Node, store: &Store) -> Result<(), persistence::Error> {
+    if node.bus.is_none() {
+        store.mark_incomplete()?;
+    }
+    node.replication.replacing();
+    Ok(())
+}
+
 /// Handles the frames of a link.
 pub(super) struct Intake<'i> {
     node: &'i Arc<Node>,
@@ -69,6 +98,7 @@ pub(super) struct Intake<'i> {
     ranges: [Range; RANGES],
     /// Digests that wait until the log here reaches their cuts.
     pending: PendingDigests,
+    held: HeldRecords,
 }
 
 impl<'i> Intake<'i> {
@@ -109,21 +139,53 @@ impl<'i> Intake<'i> {
                 }
                 // The history will now name the author of this range's log, which was another node.
                 SyncMode::Full if agreed != mine[range] => {
-                    node.replication.replacing();
+                    begin_replacing(node, store)?;
                     drop(store.receive(range, 0)?);
                 }
                 _ => {}
             }
         }
+        if node.bus.is_none() && modes.contains(&SyncMode::Full) {
+            // The other ranges go ahead of these from now on.
+            begin_replacing(node, store)?;
+        }
         store.set_history(history)?;
         let clock = Clock::at(time::now_ms(), &node.config());
         let ranges = modes.map(|mode| if mode == SyncMode::Partial { Range::Log } else { Range::Closed });
-        Ok(Intake { node, store, clock, ranges, pending: PendingDigests::default() })
+        Ok(Intake {
+            node,
+            store,
+            clock,
+            ranges,
+            pending: PendingDigests::default(),
+            held: HeldRecords::default(),
+        })
     }
 
-    /// True if the replica follows the log of every range.
+    /// True if the replica follows the log of every range, and these fit together.
     pub(super) fn follows_all(&self) -> bool {
+        self.has_all_ranges() && !self.store.is_incomplete()
+    }
+
+    fn has_all_ranges(&self) -> bool {
         self.ranges.iter().all(|range| matches!(range, Range::Log))
+    }
+
+    /// Handles the end of one of the primary's generations. No write has parts on both sides of it.
+    pub(super) fn generation_ends(&mut self) -> Result<(), IntakeError> {
+        if !self.held.is_empty() {
+            return self.give_up_held();
+        }
+        if self.has_all_ranges() {
+            self.store.mark_complete()?;
+        }
+        Ok(())
+    }
+
+    /// Ends the link. The next one takes the records as they come, like a full sync.
+    fn give_up_held(&self) -> Result<(), IntakeError> {
+        begin_replacing(self.node, self.store)?;
+        Err(IntakeError::Torn)
     }
 
     /// The ranges that need a full sync, and have not begun it.
@@ -154,52 +216,83 @@ impl<'i> Intake<'i> {
         }
     }
 
-    /// Handles records of one range, or of several different ones. All records are in the log before the
-    /// first effect is applied. `appended` is called between the two steps. It can start to sync the log,
-    /// which then runs at the same time.
+    /// Handles runs of records, each with its range. Records are in the log before their first effect is
+    /// applied. `appended` is called between the two steps. It can start to sync the log, which then runs at
+    /// the same time.
     pub(super) fn records(
         &mut self,
-        records: &[(usize, &[u8])],
-        appended: impl FnOnce(),
+        runs: &[(usize, &[u8])],
+        appended: impl Fn(),
     ) -> Result<(), IntakeError> {
-        let (mut unapplied, mut unfit) = (Vec::with_capacity(records.len()), Ok(()));
-        for (range, bytes) in records {
-            if matches!(self.ranges[*range], Range::Closed) {
-                unfit = Err(IntakeError::Protocol("records of a range that it did not begin"));
-                break;
-            }
-            let intake = self.node.log.intake(*range);
-            match self.store.append_records(*range, bytes) {
-                Ok(effects) => unapplied.push((*range, intake, effects)),
-                Err(error) => {
-                    unfit = Err(error.into());
-                    break;
+        if runs.iter().any(|(range, _)| matches!(self.ranges[*range], Range::Closed)) {
+            return Err(IntakeError::Protocol("records of a range that it did not begin"));
+        }
+        let keeps_writes_whole = self.node.bus.is_none() && !self.store.is_incomplete();
+        let depend = || runs.iter().any(|(_, records)| RequiredEnds::default().add(records));
+        if !keeps_writes_whole || self.held.is_empty() && !depend() {
+            return match self.append(runs, Locking::EachEffect, &appended) {
+                // Nothing was taken, but the runs before the invalid one are good.
+                Err(IntakeError::Store(persistence::Error::Unfit { .. })) => {
+                    runs.chunks(1).try_for_each(|run| self.append(run, Locking::EachEffect, &appended))
                 }
+                result => result,
+            };
+        }
+        for (range, records) in runs {
+            self.held.push(*range, records);
+            if self.held.are_whole(&self.store.ends()) {
+                let held = std::mem::take(&mut self.held);
+                self.append(&held.runs(), Locking::Together, &appended)?;
+            } else if self.held.bytes() > FRAME_BYTES_MAX as u64 {
+                return self.give_up_held();
             }
         }
+        Ok(())
+    }
+
+    fn append(
+        &mut self,
+        runs: &[(usize, &[u8])],
+        locking: Locking,
+        appended: impl Fn(),
+    ) -> Result<(), IntakeError> {
+        let (node, ranges) = (self.node, (0..RANGES).filter(|range| runs.iter().any(|run| run.0 == *range)));
+        let intakes: Vec<_> = ranges.clone().map(|range| node.log.intake(range)).collect();
+        let effects = self.store.append_records(runs)?;
         appended();
-        // Effects of records in the log are applied, even if a later record is invalid.
-        let mut taken = Vec::with_capacity(unapplied.len());
-        for (range, intake, effects) in unapplied {
-            taken.push((range, self.apply(range, effects)?));
-            drop(intake);
+        let applied = self.apply(effects, locking)?;
+        drop(intakes);
+        if applied.backpressure {
+            // The disk is slower than the link. The replica reads no more until the disk has caught up.
+            self.store.wait_written_blocking(applied.generation)?;
         }
-        for (range, appended) in taken {
-            if appended.backpressure {
-                // The disk is slower than the link. The replica reads no more until the disk has caught up.
-                self.store.wait_written_blocking(appended.generation)?;
-            }
+        for range in ranges {
             self.finish(range)?;
             self.reached(range)?;
         }
-        unfit
+        Ok(())
     }
 
-    fn apply(&mut self, range: usize, effects: Unapplied<'_>) -> Result<Appended, IntakeError> {
-        let (node, replay, pending) = (self.node, self.replay(), &mut self.pending);
-        let mut effect = |slot: Slot, position: u64, effect: &[u8]| {
+    fn apply(&mut self, effects: Unapplied<'_>, locking: Locking) -> Result<Appended, IntakeError> {
+        let (node, replay, pending, ranges) = (self.node, self.replay(), &mut self.pending, &self.ranges);
+        let mut together = (locking == Locking::Together).then(|| {
+            let mut partitions: Vec<_> = effects.slots().map(Slot::partition).collect();
+            partitions.sort_unstable();
+            partitions.dedup();
+            PartitionLocks::several(&node.keyspace, &partitions)
+        });
+        let applied = self.store.apply(effects, |slot, position, effect| {
+            // If the slot has not come yet, or the effect is before its cut, then the effect is in the
+            // entries of the slot.
+            if let Range::Full(sync) = &ranges[slot.range()]
+                && sync.cuts[slot.index() % SLOTS_PER_RANGE].is_none_or(|cut| position < cut)
+            {
+                return Ok(());
+            }
+            let mut alone = PartitionLocks::walking(&node.keyspace);
+            let locks = together.as_mut().unwrap_or(&mut alone);
             if !pending.is_empty() {
-                pending.before_effect(node, slot, position);
+                pending.before_effect(node, locks, slot, position);
             }
             #[cfg(feature = "sim")]
             if shared::rt::sim::is_planted("replica-leaves-out-effects")
@@ -207,19 +300,8 @@ impl<'i> Intake<'i> {
             {
                 return Ok(());
             }
-            replay.effect(slot, effect)
-        };
-        let applied = match &self.ranges[range] {
-            Range::Closed | Range::Log => self.store.apply(effects, effect),
-            Range::Full(sync) => self.store.apply(effects, |slot, position, bytes| {
-                // If the slot has not come yet, or the effect is before its cut, then the effect is in the
-                // entries of the slot.
-                match sync.cuts[slot.index() % SLOTS_PER_RANGE] {
-                    Some(cut) if position >= cut => effect(slot, position, bytes),
-                    _ => Ok(()),
-                }
-            }),
-        };
+            replay.effect_under(locks, slot, effect)
+        });
         Ok(applied?)
     }
 
@@ -249,7 +331,7 @@ impl<'i> Intake<'i> {
             return Err(IntakeError::Protocol("a range twice"));
         }
         let _intake = self.node.log.intake(range);
-        self.node.replication.replacing();
+        begin_replacing(self.node, self.store)?;
         // The data here stays until the slot comes, because the primary may have the same.
         let receive = self.store.receive(range, start)?;
         let sync = FullSync { receive, cuts: vec![None; SLOTS_PER_RANGE], came: 0, ended: false };

@@ -321,6 +321,9 @@ impl Link<'_> {
             if let Some((kind, end)) = frame {
                 let bytes = self.input.split_to(end).freeze();
                 let frame = Frame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(LinkError::Protocol)?;
+                if matches!(frame, Frame::Generation { generation: 1.., .. }) {
+                    intake.generation_ends()?;
+                }
                 self.heard(intake)?;
                 if let Frame::Shard { config_epoch, slots, transfers } = frame {
                     self.told_of_shard(config_epoch, slots, transfers)?;

@@ -12,7 +12,7 @@
 //!   sync.
 //! - [`feed`]: the primary's side of a link.
 //! - [`link`]: the replica's side. `greeting`: the beginning of a link. [`intake`]: turns frames into log and
-//!   keys.
+//!   keys. `held`: records that wait for the other parts of their writes.
 //! - `consistency`: the consistency that a client asks for.
 
 mod catch_up;
@@ -22,6 +22,7 @@ pub(crate) mod entries;
 pub mod feed;
 pub mod frame;
 pub(crate) mod greeting;
+mod held;
 pub mod intake;
 pub mod link;
 

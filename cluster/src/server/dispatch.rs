@@ -438,6 +438,9 @@ impl<'b> RequestBatch<'b> {
         let readonly = session.flags.readonly && session.consistency == Consistency::One;
         let flags = ClientFlags { readonly, ..session.flags };
         let route = route::route(spec, args, &self.config, &self.node.view, flags)?;
+        if matches!(route, Route::All | Route::OneByOne) {
+            self.check_covers_cluster(spec, session)?;
+        }
         self.node.check_state(spec, &self.config)?;
         if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.subscribed() {
             return Err(CommandError::WhileSubscribed(spec.name));

@@ -217,6 +217,22 @@ impl RequestBatch<'_> {
         Some(out)
     }
 
+    /// Refuses a command on all keys if other nodes have some. A client of the proxy would take the keys of
+    /// this node for all.
+    pub(super) fn check_covers_cluster(
+        &self,
+        spec: &CommandSpec,
+        session: &Session,
+    ) -> Result<(), CommandError> {
+        if !self.forwards(session) || spec.name == "memory" || Slot::all().all(|slot| self.is_whole(slot)) {
+            return Ok(());
+        }
+        Err(CommandError::owned(format!(
+            "ERR cluster-proxy: '{}' would cover only this node, not the cluster. Send it to each primary, after CLIENT PROXY ON",
+            spec.name
+        )))
+    }
+
     /// True if this node has all keys of a slot, as its owner or as a replica.
     fn is_whole(&self, slot: Slot) -> bool {
         self.node.view.is_mine(slot) || self.node.view.follows(slot)

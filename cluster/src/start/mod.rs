@@ -3,6 +3,7 @@
 //! # Layout
 //!
 //! - [`effects`]: the effects of the engine that concern the node.
+//! - [`redis_files`]: data files of Redis, beside which a node does not start.
 //! - [`local`]: several nodes in one process that form a cluster by themselves.
 //! - [`background`]: reports to the process that started this one. [`signals`]: the signals that end the
 //!   process.
@@ -10,6 +11,7 @@
 pub mod background;
 mod effects;
 pub mod local;
+mod redis_files;
 pub mod signals;
 
 use std::path::PathBuf;
@@ -68,6 +70,11 @@ pub enum NodeError {
     /// The log could not be opened, or not be written completely.
     #[error("append only file: {0}")]
     Log(#[from] persistence::Error),
+    /// The folder holds data of Redis or Valkey.
+    #[error(
+        "{0} holds data of Redis or Valkey, which this node cannot read. It does not start, because it would serve none of these keys. Give it another dir, or move the files away"
+    )]
+    RedisData(PathBuf),
     /// A thread or a runtime could not be created.
     #[error("cannot start a worker: {0}")]
     Worker(std::io::Error),
@@ -85,6 +92,9 @@ impl RunningNode {
     /// Starts a node. It accepts connections when this returns.
     pub fn start(settings: Settings) -> Result<RunningNode, NodeError> {
         let config = Config::of(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
+        if let Some(file) = redis_files::find(&config) {
+            return Err(NodeError::RedisData(file));
+        }
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
@@ -132,7 +142,10 @@ impl RunningNode {
         }
         if !replication.is_replica() {
             replication.promoted(&log, &keyspace);
-        } else if log.store().is_some_and(|store| (0..RANGES).any(|range| store.is_receiving(range))) {
+        } else if log
+            .store()
+            .is_some_and(|store| store.is_incomplete() || (0..RANGES).any(|range| store.is_receiving(range)))
+        {
             replication.replacing();
         }
         write_pid(&config)?;

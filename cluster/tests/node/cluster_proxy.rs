@@ -462,3 +462,23 @@ fn a_frozen_owner_holds_up_only_who_asks_it() {
     cluster.wait_ok();
     wait::until("it is reached again", || stuck.say(&format!("INCR {}", tags[1])).starts_with(':'));
 }
+
+#[test]
+fn commands_on_all_keys_are_refused_unless_they_cover_the_cluster() {
+    let lines = ["DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FLUSHALL ASYNC"];
+    let cluster = primaries();
+    let mut client = raw(cluster.node(0));
+    client.say(&format!("MSET {} 1 {} 1", tag_at(&cluster, 0), tag_at(&cluster, 1)));
+    for line in lines {
+        assert!(client.say(line).contains("would cover only this node"), "{line}");
+        client.say("MULTI");
+        assert!(client.say(line).starts_with("-ERR cluster-proxy: "), "{line}");
+        assert!(client.say("EXEC").starts_with("-EXECABORT"), "{line}");
+    }
+    client.say("CLIENT PROXY ON");
+    assert_eq!(client.say("DBSIZE"), ":1");
+    let alone = Cluster::with_options(Program::Ours, 1, 0, &OPTIONS);
+    for line in lines {
+        assert!(!raw(alone.node(0)).say(line).starts_with('-'), "{line}");
+    }
+}

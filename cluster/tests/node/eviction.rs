@@ -179,3 +179,44 @@ fn an_eviction_is_logged_and_a_lower_bound_takes_effect_at_the_next_write() {
     server.node.start();
     assert_eq!(server.connect().say("DBSIZE"), size);
 }
+
+#[test]
+fn with_full_memory_everything_that_deletes_works_also_in_a_transaction() {
+    let deleting = [
+        "LPOP l",
+        "BRPOP l none 0",
+        "LREM l 1 c",
+        "LTRIM l 0 0",
+        "LMPOP 1 l LEFT",
+        "SREM s a",
+        "SPOP s",
+        "HDEL h f",
+        "ZREM z a",
+        "ZPOPMIN z",
+        "ZREMRANGEBYRANK z 0 0",
+        "XDEL x 1-1",
+        "XTRIM x MAXLEN 0",
+        "GETDEL a",
+        "UNLINK b",
+        "EXPIRE c 0",
+        "DEL d x",
+        "FLUSHDB",
+        "FLUSHALL",
+    ];
+    for in_transaction in [false, true] {
+        let server = start("noeviction");
+        let mut client = server.connect();
+        let keys =
+            ["RPUSH l a b c d e f", "SADD s a b", "HSET h f v", "ZADD z 1 a 2 b 3 c", "XADD x 1-1 f v"];
+        for line in keys.into_iter().chain(["MSET a 1 b 1 c 1 d 1", "CONFIG SET maxmemory 1"]) {
+            client.say(line);
+        }
+        assert!(client.say("SET k v").starts_with("-OOM"));
+        let (begin, end) = if in_transaction { ("MULTI", "EXEC") } else { ("PING", "PING") };
+        for line in [begin].into_iter().chain(deleting).chain([end]) {
+            let said = client.say(line);
+            assert!(!said.starts_with('-') && !said.contains("OOM"), "{line}: {said}");
+        }
+        assert_eq!(client.say("DBSIZE"), ":0");
+    }
+}

@@ -71,7 +71,8 @@ fn writes_are_refused_reads_go_on_and_nothing_saved_is_lost() {
     for number in 0..saved {
         assert_eq!(other.say(&format!("STRLEN {{t}}{number}")), ":1000");
     }
-    assert!(other.say("INFO persistence").contains("aof_last_write_status:err"));
+    let info = other.say("INFO persistence");
+    assert!(info.contains("aof_last_write_status:err") && info.contains("aof_last_write_error:"), "{info}");
     assert!(process.is_running());
     process.kill();
     let mut process = start(folder.path(), port, "everysec");

@@ -8,10 +8,10 @@ use shared::testing::node::Program;
 use shared::testing::npm;
 
 /// Runs a script with the port of a cluster node. Returns its output.
-fn run(script: &str, options: &[&str]) -> String {
+fn run(script: &str) -> String {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ioredis");
     npm::install(&folder);
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, options);
+    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
     let port = cluster.node(1).port().to_string();
     let ran = Command::new("node").args([script, &port]).current_dir(&folder).output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
@@ -21,13 +21,11 @@ fn run(script: &str, options: &[&str]) -> String {
 
 #[test]
 fn it_does_a_round_of_everything() {
-    let said = run("round.mjs", &[]);
+    let said = run("round.mjs");
     assert!(said.contains("all well"), "{said}");
 }
 
 #[test]
 fn it_misses_no_key_although_it_holds_cursors_as_floats() {
-    for options in [&[][..], &["--cluster-proxy", "yes"]] {
-        assert_eq!(run("scan.mjs", options), "found 50000 keys\n");
-    }
+    assert_eq!(run("scan.mjs"), "found 50000 keys\n");
 }

@@ -12,7 +12,7 @@
 //!   [`observing`], [`command_table`], [`notifications`]: commands that are not about values. [`settings`]:
 //!   each setting works or is refused.
 //! - [`expiring`], [`eviction`], [`full_disk`], [`broken_disk`], [`recovery`], [`bad_input`]: limits, damage,
-//!   kills.
+//!   kills. [`several_slots`]: writes over several slots. [`from_redis`]: a node in the place of Redis.
 //! - [`replication`], [`digests`], [`catch_up`]: a primary and its replicas. `cluster_*`, [`endpoints`],
 //!   [`local`]: several nodes. [`redis_cli`], [`redis_py`], [`ioredis`]: clients of other projects. [`tls`]:
 //!   encrypted connections.
@@ -50,6 +50,7 @@ mod dumps;
 mod endpoints;
 mod eviction;
 mod expiring;
+mod from_redis;
 mod full_disk;
 mod ioredis;
 mod local;
@@ -65,6 +66,7 @@ mod scanning;
 mod scripts;
 mod server;
 mod settings;
+mod several_slots;
 mod side_effects;
 mod templates;
 mod tls;

@@ -464,6 +464,17 @@ fn frame(kind: u8, bytes: &[u8]) -> Vec<u8> {
     [&[kind][..], &(bytes.len() as u32).to_le_bytes(), bytes].concat()
 }
 
+/// Makes a node follow the test, and returns its link.
+fn link_of(replica: &Server) -> (std::net::TcpStream, std::net::TcpListener) {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut client = replica.connect();
+    client.send_line(&format!("REPLICAOF 127.0.0.1 {}", listener.local_addr().unwrap().port()));
+    // The first connection only asks what kind of server this is.
+    drop(listener.accept().unwrap());
+    assert_eq!(client.read().text, b"OK");
+    (listener.accept().unwrap().0, listener)
+}
+
 #[test]
 fn a_primary_that_talks_nonsense_changes_nothing() {
     let plan = |way: u8, history: &[u8]| frame(1, &[&[0; 128][..], &[way; 16], history].concat());
@@ -480,10 +491,7 @@ fn a_primary_that_talks_nonsense_changes_nothing() {
     let mut client = server.connect();
     client.say("SET kept 1");
     for (said, trouble) in nonsense {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        assert_eq!(client.say(&format!("REPLICAOF 127.0.0.1 {port}")), "+OK");
-        let (mut link, _) = listener.accept().unwrap();
+        let (mut link, _listener) = link_of(&server);
         std::io::Write::write_all(&mut link, &said).unwrap();
         wait::until("it says what is wrong", || {
             server.info("replication", "master_link_trouble").contains(trouble)
@@ -532,10 +540,7 @@ fn what_came_before_records_that_do_not_fit_is_in_the_log_and_among_the_keys() {
         frame(6, &[1; 16]),
     ];
     let mut server = primary();
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = listener.local_addr().unwrap().port();
-    assert_eq!(server.connect().say(&format!("REPLICAOF 127.0.0.1 {port}")), "+OK");
-    let (mut link, _) = listener.accept().unwrap();
+    let (mut link, listener) = link_of(&server);
     std::io::Write::write_all(&mut link, &said.concat()).unwrap();
     wait::until("it says what is wrong", || {
         server.info("replication", "master_link_trouble").contains("range 2")

@@ -20,6 +20,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("active-defrag-ignore-bytes", "tests/node/settings.rs"),
     ("aof-load-truncated", "tests/node/recovery.rs"),
     ("appenddirname", "tests/node/settings.rs"),
+    ("appendfilename", "tests/node/from_redis.rs"),
     ("appendfsync", "tests/node/recovery.rs"),
     ("appendonly", "tests/node/recovery.rs"),
     ("auto-aof-rewrite-min-size", "tests/node/settings.rs"),
@@ -45,6 +46,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-replica-no-failover", "src/engine/failover/candidate.rs"),
     ("cluster-require-full-coverage", "tests/node/cluster_failing.rs"),
     ("daemonize", "tests/node/settings.rs"),
+    ("dbfilename", "tests/node/from_redis.rs"),
     ("dir", "tests/node/configuration.rs"),
     ("enable-debug-command", "tests/node/settings.rs"),
     ("io-threads", "tests/node/settings.rs"),
@@ -210,6 +212,33 @@ fn what_harms_nobody_is_told_at_the_start_and_refused_later() {
 }
 
 #[test]
+fn tuning_knobs_are_taken_and_given_back() {
+    let knobs: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, Meaning::Tuning(_))).collect();
+    let option =
+        |row: &&Row| [vec![format!("--{}", row.0)], other(row).into_iter().map(str::to_owned).collect()];
+    let options: Vec<String> = knobs.iter().flat_map(option).flatten().collect();
+    let started = Server::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
+    let changed = Server::start(&[]);
+    let get =
+        |server: &Server, name| format!("{:?}", server.connect().call(&["CONFIG", "GET", name]).items[1]);
+    for row in knobs {
+        let (name, value) = (row.0, other(row).join(" "));
+        assert_eq!(get(&started, name), format!("${value}"), "{name}");
+        if row.3 == Change::Live {
+            assert_eq!(
+                format!("{:?}", changed.connect().call(&["CONFIG", "SET", name, &value])),
+                "+OK",
+                "{name}"
+            );
+            assert_eq!(get(&changed, name), format!("${value}"), "{name}");
+        }
+    }
+    let line =
+        "CONFIG SET hz 50 lazyfree-lazy-expire yes hash-max-ziplist-entries 9 set-max-listpack-value 9";
+    assert_eq!(changed.connect().say(line), "+OK");
+}
+
+#[test]
 fn what_would_be_missed_is_refused() {
     let server = Server::start(&[]);
     let mut client = server.connect();
@@ -227,7 +256,7 @@ fn what_would_be_missed_is_refused() {
 }
 
 #[test]
-fn the_configuration_of_debian_starts_a_node_in_the_background() {
+fn the_configuration_of_debian_starts_a_node_in_the_background_that_keeps_its_data() {
     let folder = TempFolder::new("debian");
     let (file, port, dir) = (folder.path().join("redis.conf"), ports::free_port(), folder.path().display());
     let own = format!("port {port}\ndir {dir}\npidfile {dir}/pid\nlogfile {dir}/log\n");
@@ -243,9 +272,28 @@ fn the_configuration_of_debian_starts_a_node_in_the_background() {
     let fields: Vec<_> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
     assert_eq!(fields[3], pid.trim());
     let log = fs::read_to_string(folder.path().join("log")).unwrap();
-    assert!(log.contains("'databases' stays as it is") && log.contains("appendonly is no"), "{log}");
+    assert!(
+        log.contains("'databases' stays as it is") && log.contains("'appendonly' is yes all the same"),
+        "{log}"
+    );
     client.send(&["SHUTDOWN"]);
     wait::until("it ends", || !Path::new(&process).exists());
+    for (options, kept) in [(&[][..], ":1"), (&["--save", ""], ":0")] {
+        assert!(
+            Command::new(binary::ours(binary::NODE))
+                .arg(&file)
+                .args(options)
+                .output()
+                .unwrap()
+                .status
+                .success()
+        );
+        let mut client = Raw::connect(port, false);
+        let exists = client.say("EXISTS k");
+        client.send(&["SHUTDOWN"]);
+        assert_eq!(exists, kept);
+        wait::until("it ends", || !folder.path().join("pid").exists());
+    }
     fs::write(&file, "daemonize yes\nport 0\nmaxmemory 1mb\ndir /dev/null\n").unwrap();
     let refused = Command::new(binary::ours(binary::NODE)).arg(&file).output().unwrap();
     assert!(!refused.status.success() && !refused.stderr.is_empty(), "{refused:?}");

@@ -12,7 +12,7 @@ pub mod moving;
 pub mod object;
 pub mod scan;
 
-use super::flag::{ASKING, DENY_OOM, FAST, READ, WALKS, WHOLE, WRITE};
+use super::flag::{ASKING, DENY_OOM, FAST, READ, SURVEYS, WALKS, WHOLE, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
 use super::{Group, KeySpec, KeysCommand};
 
@@ -46,9 +46,9 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("pexpiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns when a key expires, as a Unix time in milliseconds.", expire::pexpiretime),
     GENERIC.row("persist", 2, WRITE | FAST, ONE_KEY, "2.2.0", "Has a key expire no more.", expire::persist),
     GENERIC.row("scan", -2, READ | WALKS, KeySpec::None, "2.8.0", "Walks over all keys, some at a time.", scan::scan),
-    GENERIC.row("keys", 2, READ | WALKS, KeySpec::None, "1.0.0", "Returns all keys whose names match a pattern.", scan::keys),
+    GENERIC.row("keys", 2, READ | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Returns all keys whose names match a pattern.", scan::keys),
     GENERIC.row("randomkey", 1, READ | WALKS, KeySpec::None, "1.0.0", "Returns the name of any key.", scan::randomkey),
-    Group::Server.row("dbsize", 1, READ | FAST | WALKS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
+    Group::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
     Group::Server.row("flushall", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
     Group::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
 ];

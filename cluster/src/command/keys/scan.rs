@@ -1,4 +1,5 @@
-//! Commands that go through all keys. They lock one partition after another.
+//! Commands that go through all keys. They lock one partition after another. Without cluster mode, KEYS and
+//! DBSIZE lock all of them at once.
 //!
 //! SCAN goes through the slots in order, and through each slot in the order of the hashes, which growth does
 //! not change. So it returns every key that exists from the first call to the last, however the tables grow

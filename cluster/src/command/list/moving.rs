@@ -25,6 +25,13 @@ const fn pop_name(end: End) -> &'static [u8] {
     }
 }
 
+const fn push_name(end: End) -> &'static [u8] {
+    match end {
+        End::Left => b"LPUSH",
+        End::Right => b"RPUSH",
+    }
+}
+
 const fn end_name(end: End) -> &'static [u8] {
     match end {
         End::Left => b"LEFT",
@@ -51,7 +58,12 @@ fn move_one(
     context.changed(source);
     context.changed(destination);
     context.signal_ready(destination);
-    context.effect(&[b"LMOVE", source, destination, end_name(from), end_name(to)]);
+    if context.slot_of(source) == context.slot_of(destination) {
+        context.effect(&[b"LMOVE", source, destination, end_name(from), end_name(to)]);
+    } else {
+        context.effect(&[pop_name(from), source]);
+        context.effect(&[push_name(to), destination, &element]);
+    }
     reply.bulk(&element);
     Ok(true)
 }

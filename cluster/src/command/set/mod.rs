@@ -159,8 +159,10 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
         context.find_mut::<Set>(source)?.map(|set| set.remove(member));
         let new = context.find_or_create::<Set>(destination)?.add(member);
         context.changed(source);
+        context.effect(&[b"SREM", source, member]);
         if new {
             context.changed(destination);
+            context.effect(&[b"SADD", destination, member]);
         }
     }
     reply.flag(moves);

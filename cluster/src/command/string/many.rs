@@ -17,9 +17,7 @@ pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 
 /// `MSET key value…`
 ///
-/// Other clients see all changes or none. The log has one record for each slot. In a cluster all keys are in
-/// one slot, so they share a record. Without cluster mode they may be in several slots. Then a crash may keep
-/// the changes of some slots and lose others, until WAITAOF has replied.
+/// Other clients see all changes or none, and a crash keeps all or none.
 pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     in_pairs(&args, "mset")?;
     set_pairs(context, &args);

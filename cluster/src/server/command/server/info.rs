@@ -152,6 +152,9 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
         "aof_current_size" => sum(|range| range.base_bytes + range.log_bytes),
         "aof_pending_bytes" => status.as_ref().map_or(0, |status| status.pending_bytes),
     });
+    if let Some(reason) = status.and_then(|status| status.poisoned) {
+        lines.extend(lines! { "aof_last_write_error" => reason.replace(['\r', '\n'], " ") });
+    }
     lines
 }
 

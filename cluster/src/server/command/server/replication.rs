@@ -8,6 +8,7 @@ use persistence::{Generation, History, Offsets};
 use shared::epoch::Epoch;
 use shared::resp::write;
 use shared::rt::time::{self, Duration};
+use tokio::sync::oneshot;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;
@@ -15,13 +16,20 @@ use crate::node::replicas::Feeds;
 use crate::node::role::{LinkState, Role};
 use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
+use crate::replication::greeting::refuse_foreign;
 use crate::server::blocked::BlockedOn;
 use crate::server::command::SessionContext;
 use crate::topology::{CopyId, RunId, Source};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// `REPLICAOF host port`, `REPLICAOF NO ONE`
+/// Longest time for which REPLICAOF waits to learn what kind of server its primary is.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Longest time for which REPLICAOF NO ONE waits until the node takes writes.
+const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// `REPLICAOF host port`, `REPLICAOF NO ONE`: replies when the node has its new role.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -34,7 +42,9 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
                     "ERR this replica has only a part of its primary's data: it was still receiving it. Started anew, it goes on with that part",
                 ));
             }
-            context.node.replication.promote();
+            replication.promote();
+            context.block_on(BlockedOn::Reply(Box::pin(promoted(Arc::clone(context.node)))));
+            return Ok(());
         }
         reply.ok();
         return Ok(());
@@ -45,13 +55,37 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
         return Err(CommandError::text("ERR a replica keeps a log: appendonly must be yes"));
     }
     let source = Source { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
-    if matches!(replication.role(), Role::Replica { source: now, .. } if now == source) {
-        reply.simple("OK Already connected to specified master");
-        return Ok(());
-    }
-    context.node.replication.follow(&context.node.keyspace, source);
-    reply.ok();
+    // A task of its own goes on even if the client does not wait for the reply.
+    let (node, (answer, answered)) = (Arc::clone(context.node), oneshot::channel());
+    context.node.workers.spawn(async move {
+        let _unheard = answer.send(follow(node, source).await);
+    });
+    context.block_on(BlockedOn::Reply(Box::pin(async { answered.await.unwrap_or_default() })));
     Ok(())
+}
+
+/// Waits until the node is a primary, and returns the reply of REPLICAOF NO ONE.
+async fn promoted(node: Arc<Node>) -> Vec<u8> {
+    let mut reply = Vec::new();
+    match time::timeout(PROMOTION_TIMEOUT, node.replication.until_primary()).await {
+        Ok(()) => write::simple(&mut reply, "OK"),
+        Err(_) => write::error(&mut reply, "ERR this node is still a replica"),
+    }
+    reply
+}
+
+/// Makes the node a replica, unless the source is no node. Returns the reply of REPLICAOF.
+async fn follow(node: Arc<Node>, source: Source) -> Vec<u8> {
+    let mut reply = Vec::new();
+    if let Ok(Err(error)) = time::timeout(PROBE_TIMEOUT, refuse_foreign(&node, &source)).await {
+        write::error(&mut reply, &format!("ERR {source} {error}"));
+    } else if matches!(node.replication.role(), Role::Replica { source: now, .. } if now == source) {
+        write::simple(&mut reply, "OK Already connected to specified master");
+    } else {
+        node.replication.follow(&node.keyspace, source);
+        write::simple(&mut reply, "OK");
+    }
+    reply
 }
 
 /// `REPLSYNC version port history ends node store term run`: a replica requests the part of the log that it
