@@ -114,3 +114,15 @@ fn with_appendfsync_always_no_write_is_answered_that_is_not_on_the_disk() {
     let size: usize = Raw::connect(port, false).say("DBSIZE")[1..].parse().unwrap();
     assert!(size >= answered, "{answered} were answered, {size} are there");
 }
+
+#[test]
+fn a_first_start_on_a_full_disk_leaves_nothing_that_hinders_the_next() {
+    let folder = TempFolder::new("full");
+    let mut command = std::process::Command::new("/bin/sh");
+    command.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"]).arg(binary::ours(binary::NODE));
+    let ended = command.args(["--port", "0", "--dir"]).arg(folder.path()).output().unwrap();
+    assert!(String::from_utf8_lossy(&ended.stderr).contains("File too large"), "{ended:?}");
+    let port = ports::free_port();
+    let _process = start(folder.path(), port, "always");
+    assert_eq!(Raw::connect(port, false).say("SET k v"), "+OK");
+}
