@@ -342,6 +342,16 @@ pub const BATCH_REPLY_BYTES_MAX: usize = 1024 * 1024;
 /// takes two or three levels. A recursive reader needs about 2 KiB of stack for each level.
 pub const UPDATE_NESTING_MAX: usize = 256;
 
+/// Most roots that are named in the list of a document's other roots.
+pub const ROOTS_LISTED_MAX: usize = 100;
+
+/// Longest name of a root in that list, characters.
+pub const ROOT_NAME_CHARS_MAX: usize = 40;
+
+/// Most data in `meta`, and beside the characters in `content`, that is not listed, bytes. Programs keep a
+/// title or a few formats there.
+pub const ROOT_USUAL_BYTES_MAX: usize = 4 * 1024;
+
 /// Longest effect or entry in a file of a range, bytes. No command of a client is longer. Together with
 /// [`RECORD_BYTES_TARGET`] it fits into a length field of 32 bits.
 pub const ITEM_BYTES_MAX: usize = 2 * QUERY_BUFFER_BYTES_MAX;

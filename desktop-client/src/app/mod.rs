@@ -140,6 +140,8 @@ pub enum AppMsg {
     AskDelete(Option<DocumentId>),
     /// Deletes a document.
     Delete(DocumentId),
+    /// Removes the data beside the text or the sheets of the open document.
+    RemoveOtherRoots,
     /// Opens the dialog that shares the open document.
     Share,
     /// A request about the links to a document.
@@ -249,6 +251,13 @@ impl Component for App {
                 // gone.
                 self.deleting = Some(id.clone());
                 self.request(DirectoryRequest::Delete(id));
+            }
+            AppMsg::RemoveOtherRoots => {
+                // The button that has the keyboard is about to go.
+                sender.input(AppMsg::ToPage(PageInput::Focus));
+                if let Some(Err(error)) = self.open.as_ref().map(|open| open.handle.remove_other_roots()) {
+                    self.window.toast(&error.to_string());
+                }
             }
             AppMsg::Share => self.open_share_dialog(root, &sender),
             AppMsg::Links(id, request) => {
@@ -437,6 +446,9 @@ impl App {
         };
         if !news.updates.is_empty() {
             open.page.emit(PageInput::Updates(news.updates));
+        }
+        if let Some(list) = &news.other_roots {
+            self.window.other_roots.show(list);
         }
         if let Some(status) = news.status {
             self.window.show_status(&status);

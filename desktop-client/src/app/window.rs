@@ -7,6 +7,7 @@ use gtk::gio;
 use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
+use shared::document::other_roots::OtherRoots;
 use shared::names::DocumentId;
 use shared::protocol::Role;
 
@@ -17,6 +18,7 @@ use crate::session::status::Status;
 use crate::session::{Entry, Person};
 use crate::ui::banner::Banner;
 use crate::ui::named::{icon_button, menu_button, named};
+use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::people::People;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
@@ -41,6 +43,7 @@ pub(super) struct Window {
     title: adw::WindowTitle,
     people: People,
     banner: Banner,
+    pub(super) other_roots: OtherRootsBanner,
     stack: gtk::Stack,
     closed: adw::StatusPage,
     status: StatusBar,
@@ -78,6 +81,9 @@ impl Window {
             .build();
         content.append(&header);
         content.append(banner.widget());
+        let remove = sender.input_sender().clone();
+        let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
+        content.append(other_roots.widget());
         content.append(&stack);
         content.append(status.widget());
         flap.set_content(Some(&content));
@@ -103,6 +109,7 @@ impl Window {
             title,
             people,
             banner,
+            other_roots,
             stack,
             closed,
             status,
@@ -122,6 +129,7 @@ impl Window {
         }
         self.stack.add_named(page, Some(PAGE));
         self.stack.set_visible_child_name(PAGE);
+        self.other_roots.show(&OtherRoots::default());
         self.status.widget().set_visible(true);
         self.status.summarize("");
         self.undo.set_visible(true);
@@ -161,6 +169,7 @@ impl Window {
         self.enable("save-file", false);
         self.people.hide();
         self.banner.say(None);
+        self.other_roots.show(&OtherRoots::default());
         self.select(None);
     }
 
@@ -209,6 +218,7 @@ impl Window {
         let is_reader = !status.may_write() && status.trouble.is_none();
         self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
         self.banner.say(status.banner().as_deref());
+        self.other_roots.offer_removal(status.access.role == Role::Admin);
         let actions = [("rename-open", Role::Write), ("delete-open", Role::Admin)];
         for (action, needed) in actions {
             self.enable(action, status.access.role >= needed);

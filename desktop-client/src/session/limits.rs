@@ -95,6 +95,9 @@ pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Longest time for which a closed window still saves its last edits. The journal keeps the rest.
 pub const CLOSE_DEADLINE: Duration = Duration::from_millis(1_500);
 
+/// Shortest time between two lists of a document's other roots.
+pub const OTHER_ROOTS_WAIT_MS: u64 = 2_000;
+
 /// Time between a change of a document and the next write of its local copy.
 pub const COPY_WAIT: Duration = Duration::from_secs(20);
 

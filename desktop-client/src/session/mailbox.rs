@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use shared::document::Kind;
+use shared::document::other_roots::OtherRoots;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::rt::time::{Instant, sleep_until};
@@ -55,6 +56,8 @@ pub struct DocumentNews {
     pub ready: bool,
     /// The other people in the document, if anything about them changed.
     pub peers: Option<Vec<Peer>>,
+    /// The data beside the document's text or sheets, if it may have changed.
+    pub other_roots: Option<OtherRoots>,
     /// The latest state of connection and saving.
     pub status: Option<Status>,
     /// The page must close for this reason.

@@ -183,6 +183,15 @@ impl DocumentHandle {
         self.send(RoomCommand::Presence(field, value))
     }
 
+    /// Empties the document's other roots. That is an edit, which the page gets with the news.
+    ///
+    /// # Errors
+    ///
+    /// The session is busy, or has ended.
+    pub fn remove_other_roots(&self) -> Result<(), SendError> {
+        self.send(RoomCommand::RemoveOtherRoots)
+    }
+
     fn send(&self, command: RoomCommand) -> Result<(), SendError> {
         send(&self.commands, Command::Room(self.opening_id, command))
     }

@@ -10,6 +10,7 @@ pub struct Banner {
     revealer: gtk::Revealer,
     icon: gtk::Image,
     label: gtk::Label,
+    inner: gtk::Box,
 }
 
 impl Banner {
@@ -39,7 +40,12 @@ impl Banner {
                 words.set_label("");
             }
         });
-        Banner { revealer, icon, label }
+        Banner { revealer, icon, label, inner }
+    }
+
+    /// Adds a button after the text.
+    pub fn append(&self, button: &gtk::Button) {
+        self.inner.append(button);
     }
 
     /// Changes the icon.

@@ -5,6 +5,7 @@
 //! - [`sidebar`]: the documents.
 //! - [`people`]: the people in the document.
 //! - [`status_bar`], [`banner`]: connection and saving.
+//! - [`other_roots`]: the banner about data beside the text or the sheets.
 //! - [`empty`]: pages without a document.
 //! - [`find_bar`]: the find bar of a page.
 //! - [`dialogs`]: rename, delete, about, shortcuts. [`share`]: links to a document.
@@ -20,6 +21,7 @@ pub mod empty;
 pub mod find_bar;
 pub mod keys;
 pub mod named;
+pub mod other_roots;
 pub mod people;
 pub mod share;
 pub mod sidebar;

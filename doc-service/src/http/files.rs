@@ -42,7 +42,7 @@ const PLACE_DEADLINE: Duration = Duration::from_secs(20);
 /// Longest time until a file has arrived.
 const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Longest wait until the edits of a new document are saved.
+/// Longest wait until published edits are saved.
 const SAVED_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Query of `POST /files`.
@@ -116,16 +116,7 @@ pub async fn import(
 /// Creates a document, and publishes its edits. Returns when they are saved.
 async fn make(service: &Service, new: NewDocument, updates: Vec<Vec<u8>>) -> Result<Meta, CatalogError> {
     let meta = service.catalog.create(new).await?;
-    let document = DocumentClient::new(&service.client, &meta.id);
-    let publish = async {
-        for update in updates {
-            document.publish(update).await?;
-        }
-        document.saved().await;
-        Ok::<(), CatalogError>(())
-    };
-    let published = timeout(SAVED_DEADLINE, publish).await.unwrap_or(Err(CatalogError::Busy));
-    if let Err(error) = published {
+    if let Err(error) = publish(&DocumentClient::new(&service.client, &meta.id), updates).await {
         // A part of a file would look like all of it.
         service.delete(&meta.id).await?;
         return Err(error);
@@ -133,6 +124,18 @@ async fn make(service: &Service, new: NewDocument, updates: Vec<Vec<u8>>) -> Res
     // The opened document writes its readable form.
     let _ = service.directory.hold(&meta.id).await;
     Ok(meta)
+}
+
+/// Publishes edits. Returns when they are saved.
+pub(super) async fn publish(document: &DocumentClient, updates: Vec<Vec<u8>>) -> Result<(), CatalogError> {
+    let publish = async {
+        for update in updates {
+            document.publish(update).await?;
+        }
+        document.saved().await;
+        Ok(())
+    };
+    timeout(SAVED_DEADLINE, publish).await.unwrap_or(Err(CatalogError::Busy))
 }
 
 /// Returns the format of a file that a request for a document names, if it is one. A csv file of all sheets

@@ -29,6 +29,8 @@ Look after documents:
   POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body
   PATCH  /documents/ID                                {\"title\": \"…\"}
   DELETE /documents/ID
+  GET    /roots/ID                                    data beside its text or sheets: names and sizes of the Yjs roots
+  DELETE /roots/ID                                    that data is removed; ?name= only one root
 
 Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for /ws):
   GET    /access?document=ID                          what you may do: read, write or admin

@@ -7,6 +7,7 @@
 //! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
 //! - [`documents`]: create, list, read, rename, delete.
 //! - [`files`]: `/files`: documents from spreadsheet files.
+//! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
 //! - [`help`]: `/help`: all addresses of the service.
 //! - [`health`]: `/healthz` and `/metrics`.
 //! - [`access`]: `/access`: the sender's rights. [`links`]: `/links/{ID}`: links to a document.
@@ -23,6 +24,7 @@ pub mod help;
 pub mod links;
 pub mod origin;
 pub mod page;
+pub mod roots;
 pub mod sheets;
 pub mod websocket;
 
@@ -64,6 +66,7 @@ pub fn router(service: Arc<Service>) -> Router {
         // The name of a document may contain slashes, as in `project/42/page`.
         .route("/documents/{*id}", one)
         .route("/files", post(files::import).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
+        .route("/roots/{*id}", get(roots::list).delete(roots::remove))
         .route("/access", get(access::access))
         .route("/links/{*id}", get(links::list).post(links::make).patch(links::change).delete(links::revoke))
         .route("/healthz", get(health::healthz))

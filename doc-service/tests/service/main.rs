@@ -20,6 +20,7 @@
 //! - `foreign`: clients that use only RESP. `control`: `docs:control`. `http`: documents by HTTP.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
+//! - `roots`: data beside the text or the sheets of a document.
 //! - `two_services`, `lease`, `race`: two services with the same document.
 //! - `encrypted`: HTTPS and `rediss://`.
 //! - `support`: shared helpers.
@@ -47,6 +48,7 @@ mod programs;
 mod race;
 mod refusals;
 mod rights;
+mod roots;
 mod saving;
 mod sheets;
 mod support;

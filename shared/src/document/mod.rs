@@ -12,7 +12,7 @@
 //! - [`engine`] (feature `calc`): values of formulas.
 //! - [`file`] (feature `files`): files of other spreadsheet programs.
 //! - `undo`: undo of an author's own edits only.
-//! - [`roots`]: names of the root types.
+//! - [`roots`]: names of the root types. [`other_roots`]: data beside the text or the sheets.
 //!
 //! # The way of an edit
 //!
@@ -27,6 +27,7 @@ pub mod engine;
 pub mod file;
 pub mod formula;
 pub mod guard;
+pub mod other_roots;
 pub mod roots;
 pub mod sheet;
 pub mod text;

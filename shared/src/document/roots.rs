@@ -12,3 +12,5 @@ pub const NAMES: &str = "names";
 pub const NOTES: &str = "notes";
 /// Lists from which people choose the content of cells, in a sheet document.
 pub const CHOICES: &str = "choices";
+/// All root types of a sheet document. They are maps.
+pub const OF_SHEET: [&str; 4] = [SHEETS, NAMES, NOTES, CHOICES];

@@ -40,6 +40,8 @@ pub enum RoomCommand {
     Edit(Bytes),
     /// A field of the window's awareness state, such as the caret.
     Presence(&'static str, Value),
+    /// Empties the document's other roots.
+    RemoveOtherRoots,
     /// The page is closed. The room stays until everything is saved.
     Drain,
     /// The window deleted the document.
@@ -219,6 +221,11 @@ impl Driver {
         match command {
             RoomCommand::Edit(update) => self.edit(update),
             RoomCommand::Presence(field, value) => self.room.presence_set(field, value),
+            RoomCommand::RemoveOtherRoots => {
+                for update in self.room.remove_other_roots() {
+                    self.edit(update);
+                }
+            }
             RoomCommand::Drain => self.drain(),
             RoomCommand::Deleted => self.deleted(),
             RoomCommand::Stop => return ControlFlow::Break(()),
@@ -422,8 +429,10 @@ impl Driver {
         if self.opening.id == 0 {
             return;
         }
+        let other_roots = self.room.take_other_roots(self.now_ms());
         self.context.mailbox.post_document(self.opening.id, |news| {
             news.updates.extend(foreign);
+            news.other_roots = other_roots.or(news.other_roots.take());
             news.ready |= ready;
             news.status = Some(status);
             if peers.is_some() {

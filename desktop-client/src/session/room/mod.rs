@@ -10,11 +10,13 @@
 //!
 //! - [`message`]: messages between a room and its link.
 //! - [`driver`]: the room's sockets, files and clocks.
+//! - `other_roots`: data beside the text or the sheets.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use serde_json::Value;
+use shared::document::other_roots::OtherRoots;
 use shared::document::update::{Bounds, Pieces};
 use shared::document::{Applied, BadUpdate, Document, Kind, validate};
 use shared::protocol::state_vector::ClientId;
@@ -30,6 +32,7 @@ use super::status::{Connection, Status};
 
 pub mod driver;
 pub mod message;
+mod other_roots;
 
 pub use message::{FromServer, ToServer};
 
@@ -52,6 +55,7 @@ pub struct Room {
     refused: bool,
     kept: bool,
     foreign: Vec<Bytes>,
+    other_roots: other_roots::Watch,
     ready: bool,
 }
 
@@ -94,6 +98,7 @@ impl Room {
             refused: false,
             kept: true,
             foreign: Vec::new(),
+            other_roots: other_roots::Watch::default(),
             ready: false,
         }
     }
@@ -138,6 +143,7 @@ impl Room {
             edits.push(self.pending.push(piece).clone());
         }
         self.saving.edited(now_ms);
+        self.other_roots.edited();
         Ok(edits)
     }
 
@@ -279,6 +285,20 @@ impl Room {
         std::mem::take(&mut self.foreign)
     }
 
+    /// Returns the list of the document's other roots, if it may have changed since the last call.
+    pub fn take_other_roots(&mut self, now_ms: u64) -> Option<OtherRoots> {
+        self.other_roots.take(&self.document, now_ms)
+    }
+
+    /// Returns the edits that empty the document's other roots, for [`Room::edited`]. The page gets them like
+    /// edits of others.
+    pub fn remove_other_roots(&mut self) -> Vec<Bytes> {
+        let updates = other_roots::removal(&self.document).into_iter().flatten();
+        let updates: Vec<Bytes> = updates.map(Bytes::from).collect();
+        self.foreign.extend_from_slice(&updates);
+        updates
+    }
+
     /// The other windows, if anything about them changed since the last call.
     pub fn take_peers(&mut self) -> Option<Vec<Peer>> {
         self.presence.take_peers()
@@ -323,6 +343,7 @@ impl Room {
     }
 
     fn foreign_update(&mut self, update: Bytes) {
+        self.other_roots.edited();
         match self.document.apply(&update) {
             Ok(Applied::New | Applied::Cleaned(_) | Applied::Known) => self.foreign.push(update),
             Ok(Applied::Waits) => {

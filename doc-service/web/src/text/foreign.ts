@@ -15,8 +15,8 @@ export function isForeign (doc: Y.Doc): boolean {
   const others = roots.filter(([name]) => name !== CONTENT)
   if (others.some(([, root]) => letters(root).trim() !== '')) return true
   const content = doc.share.get(CONTENT)
-  if (content !== undefined && !isEmpty(content)) return !isText(content)
-  return others.length > 0 && content?._start == null
+  if (content !== undefined && items(content).next().done !== true) return !isText(content)
+  return roots.length > 0 && content?._start == null
 }
 
 const isEmpty = (type: Y.AbstractType<any>): boolean =>

@@ -11,6 +11,7 @@ import { isForeign } from './foreign'
 import { ForeignText } from './foreign-text'
 import { formOf } from './languages'
 import { Link } from './link'
+import { watchOtherRoots } from './other-roots'
 import { Panes } from './panes'
 
 /** Time after an edit before words are counted and the preview is shown anew. */
@@ -49,6 +50,7 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
   let timer: ReturnType<typeof setTimeout> | undefined
   const soon = (): void => { timer ??= setTimeout(() => { timer = undefined; choose() }, CALM_MS) }
   let isClosed = false
+  const forgetOtherRoots = watchOtherRoots(root, document.id, session, link.doc)
   void link.synced.then(() => {
     if (isClosed) return
     waiting.remove()
@@ -67,6 +69,7 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
     root.removeEventListener('retitled', retitled)
     root.removeEventListener('writing', write)
     forgetListener()
+    forgetOtherRoots()
     awareness.off('change', showPeople)
     page?.close()
     waiting.remove()

@@ -79,6 +79,14 @@ export const en = {
   notKept: 'This browser refuses to keep your changes. Leave this tab open until they are saved.',
   onlyRead: 'You can read this document, but not change it.',
   ofAnotherProgram: 'Another program keeps this document in a form of its own. You see its text; edit it there.',
+  otherRoots: {
+    data: (names: string[], more: number, size: string) =>
+      `${names.map(name => `“${name}”`).join(', ')}${more > 0 ? ` and ${more} more` : ''} (${size})`,
+    notice: (data: string) => `This document also holds data of another program: ${data}.`,
+    remove: 'Remove',
+    question: 'Remove the other data?',
+    hint: (data: string) => `This removes ${data} for everybody, also for a program that needs it. This cannot be undone.`
+  },
 
   // What went wrong
   unreachable: 'The server cannot be reached.',

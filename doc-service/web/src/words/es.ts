@@ -77,6 +77,14 @@ export const es: Words = {
   notKept: 'Este navegador no conserva tus cambios. Deja esta pestaña abierta hasta que estén guardados.',
   onlyRead: 'Puedes leer este documento, pero no cambiarlo.',
   ofAnotherProgram: 'Otro programa guarda este documento en un formato propio. Aquí ves su texto; edítalo allí.',
+  otherRoots: {
+    data: (names: string[], more: number, size: string) =>
+      `${names.map(name => `«${name}»`).join(', ')}${more > 0 ? ` y ${more} más` : ''} (${size})`,
+    notice: (data: string) => `Este documento también contiene datos de otro programa: ${data}.`,
+    remove: 'Quitar',
+    question: '¿Quitar los otros datos?',
+    hint: (data: string) => `Se quitará ${data} para todos, aunque otro programa lo necesite. No se puede deshacer.`
+  },
 
   unreachable: 'No se puede conectar con el servidor.',
   clusterAway: 'El servidor no puede acceder a sus datos ahora.',

@@ -96,6 +96,8 @@ impl Document {
     /// is impossible for published updates, because then peers would differ: a peer that loaded a snapshot
     /// knows less about deletions than one that saw all updates, and could decide differently.
     ///
+    /// The same holds for new data beside the maps of a sheet ([`BadUpdate::OutsideSheets`]).
+    ///
     /// An update that [waits](Applied::Waits) is not kept and must not be published, because nobody can tell
     /// yet if it fits. Its author must send it again.
     pub fn accept(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
@@ -213,6 +215,12 @@ impl Document {
     /// log is trimmed.
     pub fn waiting(&self) -> impl Iterator<Item = &[u8]> {
         self.pending.iter()
+    }
+
+    /// Returns the number of blocks so far that may be in [other roots](super::super::other_roots). While it
+    /// stays the same, they have not grown.
+    pub fn extra_blocks(&self) -> usize {
+        self.structure.extra_blocks
     }
 
     /// Returns the number of blocks that are no text in `content`, such as root types of other programs, and
@@ -340,9 +348,9 @@ impl Document {
         if fit == Fit::Known && walked.deletes.is_empty() {
             return Ok(Applied::Known);
         }
-        if before.is_strange && bounds.misplaced == MisplacedEdits::Refuse {
+        if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEdits::Refuse {
             self.structure.remove(&mut before);
-            return Err(BadUpdate::Misplaced);
+            return Err(if before.is_strange { BadUpdate::Misplaced } else { BadUpdate::OutsideSheets });
         }
         let cleaned = (!before.forgotten.is_empty()).then(|| walked.without(update, &before.forgotten));
         let wrapped = match &cleaned {

@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::super::Kind;
+use super::super::update::content::Content;
 use super::super::update::walk::{Block, BlockKind, Delete, Id, Parent, Update};
 use super::super::update::{BadUpdate, Bounds};
 use super::structure::{Before, Structure};
@@ -54,11 +55,6 @@ impl<'a> Lists<'a> {
             .filter_map(|(_, key)| *key)
     }
 
-    /// Returns true if a type has or had children.
-    pub(in crate::document) fn had_children(&self, parent: Parent<'a>) -> bool {
-        self.named.contains(&(parent, None))
-    }
-
     /// Returns an index for reading the items of the lists.
     pub(in crate::document) fn items(&self) -> Items<'_, 'a> {
         let deletes = self.update.deletes.chunk_by(|a, b| a.id.client == b.id.client);
@@ -91,6 +87,18 @@ impl<'l, 'a> Items<'l, 'a> {
         let blocks = self.blocks.get(&last.client)?;
         let block = blocks.get(blocks.partition_point(|block| block.end() <= last.clock))?;
         (!self.is_deleted(last)).then_some(block)
+    }
+
+    /// Returns true if a type is, or was, used as a text. Deleted children count as characters.
+    pub(in crate::document) fn is_text(&self, parent: Parent<'a>) -> bool {
+        let is_of_text = |block: &&Block<'_>| {
+            matches!(
+                block.kind,
+                BlockKind::Item { content: Content::Text | Content::Format | Content::Embed, .. }
+            )
+        };
+        let children = self.of(parent, None);
+        self.lists.named.contains(&(parent, None)) && (children.is_empty() || children.iter().any(is_of_text))
     }
 
     fn is_deleted(&self, id: Id) -> bool {

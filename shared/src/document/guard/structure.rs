@@ -15,7 +15,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher;
 
 use super::super::Kind;
-use super::super::roots::{CHOICES, CONTENT, META, NAMES, NOTES, SHEETS};
+use super::super::roots::{CONTENT, META, OF_SHEET};
 use super::super::update::BadUpdate;
 use super::super::update::content::{ARRAY, Content, MAP, TEXT, UNSAID, XML_TEXT};
 use super::super::update::walk::{Block, BlockKind, Id, Parent, Update};
@@ -92,6 +92,8 @@ pub(super) struct Structure {
     text: u64,
     /// Number of blocks that are no characters of a text.
     others: usize,
+    /// Number of blocks that are neither characters in `content` nor in the maps of a sheet.
+    pub(super) extra_blocks: usize,
     blocks: usize,
 }
 
@@ -119,6 +121,8 @@ pub(super) struct Before {
     pub(super) forgotten: HashSet<Id>,
     /// True if no honest client makes some of them.
     pub(super) is_strange: bool,
+    /// True if it adds something to a sheet document outside its maps.
+    pub(super) is_outside_sheets: bool,
     /// Other blocks that need special wrapping for the merge engine.
     pub(super) exceptions: Exceptions,
 }
@@ -133,6 +137,7 @@ impl Structure {
             kind,
             text: 0,
             others: 0,
+            extra_blocks: 0,
             blocks: 0,
         };
         structure.text = structure.root(CONTENT, None).hash;
@@ -335,6 +340,10 @@ impl Structure {
             return;
         }
         if self.kind == Kind::Sheet {
+            if !list.in_sheet || (list.depth == 0 && !list.keyed) {
+                before.is_outside_sheets = true;
+                self.extra_blocks += 1;
+            }
             if list.in_sheet && content == Content::Values && !block.is_exact {
                 before.exceptions.as_they_are.insert(block.id);
             }
@@ -346,6 +355,8 @@ impl Structure {
         {
             before.exceptions.in_text.insert(block.id);
         }
+        self.extra_blocks +=
+            usize::from(!(content == Content::Deleted || in_text && content == Content::Text));
         let is_letters = in_text && matches!(content, Content::Text | Content::Format);
         let is_about_it =
             list.keyed && list.depth == 0 && (parent == Parent::Root(META) || parent == Parent::Neighbours);
@@ -370,7 +381,7 @@ impl Structure {
             depth: 0,
             keyed: key.is_some(),
             kind: UNSAID,
-            in_sheet: self.kind == Kind::Sheet && [SHEETS, NAMES, NOTES, CHOICES].contains(&name),
+            in_sheet: self.kind == Kind::Sheet && OF_SHEET.contains(&name),
             forgotten: false,
         }
     }

@@ -144,6 +144,9 @@ pub enum BadUpdate {
         "an edit lies where no client can have put it: between neighbours that never stood side by side, or in what holds no such content"
     )]
     Misplaced,
+    /// It adds something to a sheet document that is no part of its sheets.
+    #[error("a sheet document holds only the maps sheets, names, notes and choices")]
+    OutsideSheets,
     /// It would take too long to order its edits among others with the same neighbours.
     #[error("too many edits at one place")]
     Crowded,

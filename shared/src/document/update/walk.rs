@@ -79,7 +79,7 @@ impl Block<'_> {
     }
 
     /// Returns the position of the block in the update.
-    pub(super) fn bytes(&self) -> Range<usize> {
+    pub(in crate::document) fn bytes(&self) -> Range<usize> {
         self.bytes.clone()
     }
 }

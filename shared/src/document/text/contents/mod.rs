@@ -82,9 +82,7 @@ impl Contents {
             types.insert(name.to_owned(), if budget.is_over() { too_long() } else { shown });
         }
         words.sort_by_key(|(name, _)| name != CONTENT);
-        let content = tree.root(CONTENT);
-        let holds_letters = content.children.is_empty() || content.has_letters();
-        Ok(Contents { words, types, is_text: holds_letters && lists.had_children(Parent::Root(CONTENT)) })
+        Ok(Contents { words, types, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
     }
 
     /// Returns the contents as plain text.

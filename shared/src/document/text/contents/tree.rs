@@ -10,7 +10,7 @@ use crate::protocol::lib0::{BadEncoding, Reader};
 /// Reads shared types.
 pub(super) struct Tree<'l, 'a> {
     lists: &'l Lists<'a>,
-    items: crate::document::guard::Items<'l, 'a>,
+    pub(super) items: crate::document::guard::Items<'l, 'a>,
     bytes: &'a [u8],
 }
 

@@ -1,0 +1,51 @@
+//! Keeps the list of a document's other roots up to date. Making it reads the whole document, so that is
+//! done only when it may have changed, and not often.
+
+use shared::document::Document;
+use shared::document::other_roots::{self, OtherRoots};
+use shared::protocol::StateVector;
+
+use crate::session::limits::OTHER_ROOTS_WAIT_MS;
+
+/// The state of the list of one document.
+#[derive(Debug, Default)]
+pub(super) struct Watch {
+    /// Value of [`Document::extra_blocks`] when the list was made.
+    extra_blocks: usize,
+    /// True if the list had roots. Then any edit may have removed them.
+    has_roots: bool,
+    is_edited: bool,
+    /// Earliest time of the next list.
+    next_ms: u64,
+}
+
+impl Watch {
+    /// Records that the document has changed.
+    pub(super) fn edited(&mut self) {
+        self.is_edited = true;
+    }
+
+    /// Returns a new list, if one is due.
+    pub(super) fn take(&mut self, document: &Document, now_ms: u64) -> Option<OtherRoots> {
+        let is_stale = self.extra_blocks != document.extra_blocks() || self.has_roots && self.is_edited;
+        if !is_stale || now_ms < self.next_ms {
+            return None;
+        }
+        let (extra_blocks, next_ms) = (document.extra_blocks(), now_ms + OTHER_ROOTS_WAIT_MS);
+        *self = Watch { extra_blocks, has_roots: false, is_edited: false, next_ms };
+        let list = other_roots::list(document.kind(), &whole(document)?).ok()?;
+        self.has_roots = list.count > 0;
+        Some(list)
+    }
+}
+
+/// Returns the edits that empty all other roots. There are none for the document of another program.
+pub(super) fn removal(document: &Document) -> Option<Vec<Vec<u8>>> {
+    let (kind, whole) = (document.kind(), whole(document)?);
+    other_roots::list(kind, &whole).ok().filter(|list| list.has_own_content)?;
+    other_roots::removal(kind, &whole, None).ok()
+}
+
+fn whole(document: &Document) -> Option<Vec<u8>> {
+    document.encode_since(&StateVector::new()).ok()
+}

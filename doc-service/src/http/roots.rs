@@ -1,0 +1,98 @@
+//! `/roots/{ID}`: lists and removes the data of a document that is not its text or its sheets.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::rejection::{PathRejection, QueryRejection};
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use serde::Deserialize;
+use shared::client::document::DocumentClient;
+use shared::document::other_roots::{self, OtherRoots};
+use shared::document::{BadUpdate, Kind};
+use shared::names::DocumentId;
+
+use super::documents::document_id;
+use super::files::publish;
+use super::{Caller, HttpError};
+use crate::auth::Role;
+use crate::catalog::CatalogError;
+use crate::export::ExportError;
+use crate::save::load::EncodedDocument;
+use crate::service::Service;
+
+/// Query of `GET /roots/{ID}`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct List {}
+
+/// Query of `DELETE /roots/{ID}`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Remove {
+    /// Name of the only root to empty, as it is listed.
+    name: Option<String>,
+}
+
+/// Lists the other roots of a document.
+///
+/// # Errors
+///
+/// The sender may not read the document, or it cannot be read now.
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    Caller(grant): Caller,
+    id: Result<Path<String>, PathRejection>,
+    query: Result<Query<List>, QueryRejection>,
+) -> Result<Json<OtherRoots>, HttpError> {
+    let (id, Query(List {})) = (document_id(id)?, query?);
+    service.auth.allow(&grant, &id, Role::Read).await?;
+    Ok(Json(read(&service, &id, other_roots::list).await?))
+}
+
+/// Empties all other roots, or one. Returns 204 when that edit is saved.
+///
+/// # Errors
+///
+/// The sender is no administrator, no root has the name, or nothing would be left of another program's
+/// document.
+pub async fn remove(
+    State(service): State<Arc<Service>>,
+    Caller(grant): Caller,
+    id: Result<Path<String>, PathRejection>,
+    query: Result<Query<Remove>, QueryRejection>,
+) -> Result<StatusCode, HttpError> {
+    let (id, Query(Remove { name })) = (document_id(id)?, query?);
+    service.auth.allow(&grant, &id, Role::Admin).await?;
+    let is_named = name.is_some();
+    let plan = move |kind, document: &[u8]| {
+        let may = is_named || other_roots::list(kind, document)?.has_own_content;
+        Ok((may, other_roots::removal(kind, document, name.as_deref())?))
+    };
+    let (may, updates) = read(&service, &id, plan).await?;
+    if is_named && updates.is_empty() {
+        return Err(HttpError::not_found("no root with this name is listed"));
+    }
+    if !may && !updates.is_empty() {
+        let words = "these roots are all that the document has; name the one to remove with ?name=";
+        return Err(HttpError::bad_request(words));
+    }
+    publish(&DocumentClient::new(&service.client, &id), updates).await?;
+    // The opened document writes its state without the data.
+    let _ = service.directory.hold(&id).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Makes something of the bytes of the current document, when it is its turn.
+async fn read<T: Send + 'static>(
+    service: &Service,
+    id: &DocumentId,
+    make: impl FnOnce(Kind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
+) -> Result<T, CatalogError> {
+    let turn = service.turn().await?;
+    let make = move |document: EncodedDocument| {
+        let _turn = turn;
+        make(document.kind, &document.update).map_err(|_| ExportError::Damaged)
+    };
+    service.export(id, make).await
+}
