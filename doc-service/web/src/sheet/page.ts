@@ -134,7 +134,7 @@ export class SheetPage {
     root.append(...this.parts)
     this.link = new SheetLink(document.id, session, {
       frame: frame => this.take(frame),
-      connected: () => { this.tables.restore(); this.introduce() },
+      connected: () => { this.tables.restore(question => this.link.ask(question)); this.introduce() },
       closed: () => this.answers.closed(),
       lost: () => this.say(words.grid.lost)
     })
@@ -185,7 +185,6 @@ export class SheetPage {
     this.asked = null
     this.look(true)
     this.tellSelection()
-    this.answers.wait()
   }
 
   private tellPerson (): void {

@@ -60,9 +60,9 @@ export class Tables implements LineHandlers {
     this.fitted = null
   }
 
-  /** Tells a new connection of the person's own filters. */
-  restore (): void {
-    for (const filter of this.kept) this.on.ask({ do: 'table', what: 'restore', ...filter })
+  /** Tells a new connection of the person's own filters. Input must not wait for that, as the connection may fail again. */
+  restore (tell: Handlers['ask']): void {
+    for (const filter of this.kept) tell({ do: 'table', what: 'restore', ...filter })
   }
 
   /** Acts on a key. Returns false if it is not for lines. */
