@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::num::NonZeroU64;
 use std::ops::Range;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
@@ -31,6 +31,26 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     file.sync_all()?;
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     sync_dir(folder.unwrap_or(Path::new(".")))
+}
+
+/// Makes a folder and its missing parents, for their owner only. Folders that exist stay as they are.
+///
+/// # Errors
+/// Those of the disk.
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Takes all rights to a file or folder from everybody but its owner.
+///
+/// # Errors
+/// It is missing, or belongs to somebody else.
+pub fn make_private(path: &Path) -> io::Result<()> {
+    let mode = metadata(path)?.permissions().mode();
+    if mode & 0o077 == 0 {
+        return Ok(());
+    }
+    std::fs::set_permissions(path, PermissionsExt::from_mode(mode & !0o077))
 }
 
 /// Reserves space on the disk for these bytes of a file. The length of the file does not change.

@@ -67,8 +67,7 @@ impl Folder {
         kind: &str,
         pending: &mut Pending,
     ) -> io::Result<(Journal, Vec<Edit>)> {
-        let folder = self.of(document);
-        fs::create_dir_all(&folder)?;
+        let folder = self.make(document)?;
         let mut leftovers = self.leftovers(document)?;
         leftovers.retain(|leftover| leftover.is_for(kind));
         let header =
@@ -118,10 +117,10 @@ impl Folder {
     /// Replaces the local copy of a document. It is not fsynced: a lost copy only makes the next start
     /// slower.
     pub fn write_copy(&self, document: &DocumentId, kind: Kind, state: &[u8]) -> io::Result<()> {
-        let folder = self.of(document);
-        fs::create_dir_all(&folder)?;
+        let folder = self.make(document)?;
         let beside = folder.join(format!("{:016x}.{COPY}", random_u64()));
         fs::write(&beside, state)?;
+        fs::make_private(&beside)?;
         fs::rename(&beside, self.copy_path(document, kind))
     }
 
@@ -145,6 +144,15 @@ impl Folder {
 
     fn leftovers(&self, document: &DocumentId) -> io::Result<Vec<Leftover>> {
         leftovers_in(&self.of(document))
+    }
+
+    /// Makes the folder of a document, for its owner only.
+    fn make(&self, document: &DocumentId) -> io::Result<PathBuf> {
+        let folder = self.of(document);
+        fs::create_private_dir(&folder)?;
+        // Older versions made the folders of all servers for everybody to read.
+        self.root.parent().map_or(Ok(()), fs::make_private)?;
+        Ok(folder)
     }
 
     fn of(&self, document: &DocumentId) -> PathBuf {
@@ -228,6 +236,20 @@ mod tests {
         assert_eq!(next.changes(), 2);
         assert!(folder.documents_left().is_empty(), "they are ours now");
         living.close().unwrap();
+    }
+
+    #[test]
+    fn journals_and_copies_are_for_their_owner_only() {
+        let state = TempFolder::new();
+        // An older version has made this folder.
+        fs::create_dir_all(state.path().join("rustidocs")).unwrap();
+        let folder = Folder::new(state.path(), "ws://127.0.0.1:8080");
+        let _journal = folder.open(&id("notes"), "text", &mut Pending::default()).unwrap();
+        folder.write_copy(&id("notes"), Kind::Text, b"words").unwrap();
+        let mut paths = vec![state.path().join("rustidocs"), folder.root.clone(), folder.of(&id("notes"))];
+        paths.extend(fs::read_dir(&paths[2]).unwrap().map(|entry| entry.unwrap().path()));
+        let rights_of_others = paths.iter().map(|path| fs::metadata(path).unwrap().mode() & 0o077);
+        assert_eq!(rights_of_others.collect::<Vec<_>>(), [0; 5], "{paths:?}");
     }
 
     #[test]

@@ -126,6 +126,7 @@ fn write_locked(path: &Path, bytes: &[u8], new: bool) -> io::Result<File> {
     options.write(true).read(true).create(true).create_new(new).truncate(!new);
     let mut file = options.open(path)?;
     file.try_lock()?;
+    fs::make_private(path)?;
     file.write_all(bytes)?;
     Ok(file)
 }

@@ -137,6 +137,16 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_dir(path.parent().unwrap_or(Path::new("/")))
 }
 
+/// Makes a folder and its missing parents. A simulated machine has one user.
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
+    create_dir_all(path)
+}
+
+/// Does nothing, because a simulated machine has one user.
+pub fn make_private(_: &Path) -> io::Result<()> {
+    Ok(())
+}
+
 /// Options for opening a file.
 #[derive(Debug, Clone)]
 pub struct OpenOptions {
