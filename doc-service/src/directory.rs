@@ -125,7 +125,7 @@ impl Directory {
             }
         });
         if timeout(STOP_DEADLINE, futures_util::future::join_all(stops)).await.is_err() {
-            tracing::warn!("some documents were not saved in time; their logs have every edit");
+            tracing::warn!("some snapshots were not written in time");
         }
     }
 

@@ -13,8 +13,8 @@ use shared::document::sheet::{Cell, Workbook};
 use shared::document::{Document, Kind, READ_ONLY_CLIENT, text};
 use shared::limits::CALCULATIONS_MAX;
 use shared::rt::time::{Duration, timeout};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::auth::{Place, Places};
 use crate::catalog::CatalogError;
 
 /// Time limit for the start of a calculation, and then again for its values. It is longer than a calculation
@@ -27,6 +27,9 @@ static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condv
 /// Most exports for clients at the same time. One calculation stays free for saving.
 const TURNS_MAX: usize = CALCULATIONS_MAX - 1;
 
+/// Most reads of plain text at the same time. Each has its document in memory.
+const TEXT_TURNS_MAX: usize = 16;
+
 /// Most exports that wait for their turn.
 const WAITING_MAX: usize = 256;
 
@@ -37,8 +40,8 @@ const TURN_DEADLINE: Duration = Duration::from_secs(20);
 /// these threads too.
 #[derive(Debug)]
 pub struct Turns {
-    places: Semaphore,
-    turns: Arc<Semaphore>,
+    waiting: Places,
+    turns: Places,
 }
 
 /// Formats of an export.
@@ -195,20 +198,25 @@ fn values(workbook: &Workbook) -> Result<Arc<Values>, ExportError> {
     calculator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
 }
 
-impl Default for Turns {
-    fn default() -> Turns {
-        Turns { places: Semaphore::new(WAITING_MAX), turns: Arc::new(Semaphore::new(TURNS_MAX)) }
-    }
-}
-
 impl Turns {
-    /// Waits for a turn, which ends when the permit is dropped.
-    pub async fn take(&self) -> Result<OwnedSemaphorePermit, CatalogError> {
-        let _place = self.places.try_acquire().map_err(|_| CatalogError::Busy)?;
-        match timeout(TURN_DEADLINE, self.turns.clone().acquire_owned()).await {
-            Ok(Ok(turn)) => Ok(turn),
-            Ok(Err(_)) | Err(_) => Err(CatalogError::Busy),
-        }
+    /// Makes the turns of work that may take long, such as the values of a sheet.
+    pub fn for_long_work() -> Turns {
+        Turns::new(TURNS_MAX, TURNS_MAX - 1)
+    }
+
+    /// Makes the turns of plain text, which is quick.
+    pub fn for_text() -> Turns {
+        Turns::new(TEXT_TURNS_MAX, TEXT_TURNS_MAX / 4)
+    }
+
+    fn new(all: usize, per_person: usize) -> Turns {
+        Turns { waiting: Places::new(WAITING_MAX, WAITING_MAX / 2), turns: Places::new(all, per_person) }
+    }
+
+    /// Waits for a turn of this [holder](crate::auth::Grant::holder). It ends when the place is dropped.
+    pub async fn take(&self, holder: Option<String>) -> Result<Place, CatalogError> {
+        let _waiting = self.waiting.try_take(holder.clone()).ok_or(CatalogError::Busy)?;
+        timeout(TURN_DEADLINE, self.turns.take(holder)).await.map_err(|_| CatalogError::Busy)
     }
 }
 
@@ -249,14 +257,14 @@ mod tests {
 
     #[tokio::test]
     async fn exports_take_turns_and_too_many_are_refused() {
-        let turns = Turns::default();
+        let turns = Turns::for_long_work();
         let mut running = Vec::new();
         for _ in 0..TURNS_MAX {
-            running.push(turns.take().await.unwrap());
+            running.push(turns.take(None).await.unwrap());
         }
-        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(turns.take())).collect();
+        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(turns.take(None))).collect();
         assert!(waiting.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        assert!(matches!(turns.take().await, Err(CatalogError::Busy)));
+        assert!(matches!(turns.take(None).await, Err(CatalogError::Busy)));
         running.pop();
         assert!(waiting.remove(0).await.is_ok());
     }

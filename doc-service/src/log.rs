@@ -1,8 +1,15 @@
 //! The log: lines on standard error.
 
+use std::fmt::Display;
 use std::io::{IsTerminal, stderr};
 
+use parking_lot::Mutex;
+use shared::limits::{STRANGER_LOG_LINE_BYTES_MAX, STRANGER_LOG_LINES_MAX};
+use shared::rt::time::{Duration, Instant};
 use tracing_subscriber::EnvFilter;
+
+/// Time in which [`STRANGER_LOG_LINES_MAX`] lines are written.
+const PERIOD: Duration = Duration::from_secs(60);
 
 /// Log rules that cannot be parsed.
 #[derive(Debug, thiserror::Error)]
@@ -25,4 +32,31 @@ pub fn start(rules: &str) -> Result<(), BadLog> {
         .with_ansi(stderr().is_terminal())
         .try_init()
         .map_err(|why| bad(why.to_string()))
+}
+
+/// Logs what anybody can cause without a token. The lines are few and short, so nobody fills the disk.
+#[derive(Debug, Default)]
+pub struct StrangerLog {
+    /// The start of the current period, and the number of events in it.
+    period: Mutex<Option<(Instant, usize)>>,
+}
+
+impl StrangerLog {
+    /// Logs an event with its reason, unless there were too many in this minute.
+    pub fn write(&self, what: &str, why: &dyn Display) {
+        let events = {
+            let mut period = self.period.lock();
+            period.take_if(|(since, _)| since.elapsed() >= PERIOD);
+            let (_, events) = period.get_or_insert_with(|| (Instant::now(), 0));
+            *events += 1;
+            *events
+        };
+        if events < STRANGER_LOG_LINES_MAX {
+            let mut why = why.to_string();
+            why.truncate(why.floor_char_boundary(STRANGER_LOG_LINE_BYTES_MAX));
+            tracing::info!(why, "{what}");
+        } else if events == STRANGER_LOG_LINES_MAX {
+            tracing::info!("further lines about strangers are left out for up to a minute");
+        }
+    }
 }

@@ -45,6 +45,8 @@ fn main() -> ExitCode {
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
         tracing::debug!(%error, "huge pages are used");
     }
+    // The node beside the service inherits this, so its files are for their owner only too.
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     match start::run(settings) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

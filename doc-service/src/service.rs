@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use shared::client::{Client, ClientError, Command};
 use shared::document::Kind;
+use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX};
 use shared::names::DocumentId;
 use shared::rt::rng;
 use shared::rt::task;
-use tokio::sync::OwnedSemaphorePermit;
 
 use crate::announce;
-use crate::auth::{Auth, Keys};
+use crate::auth::{Auth, Grant, Keys, Place, Places};
 use crate::catalog::{Catalog, CatalogError, Found};
 use crate::config::Settings;
 use crate::directory::Directory;
 use crate::export::{self, ExportError, Format, Turns};
+use crate::health::Health;
+use crate::log::StrangerLog;
 use crate::metrics::Metrics;
 use crate::room::Context;
 use crate::save::foreign;
@@ -36,9 +37,14 @@ pub struct Service {
     pub metrics: Arc<Metrics>,
     /// True if it speaks HTTPS itself.
     pub is_encrypted: bool,
-    /// Meaning of *saved* on this cluster, from the last time it was asked.
-    saved_meaning: Mutex<String>,
+    /// Tells if edits can be saved.
+    pub health: Health,
+    /// The log of what happens without a token.
+    pub stranger_log: StrangerLog,
+    /// Places for files in memory. Without them, files that wait for their turn could take all memory.
+    pub files: Places,
     exports: Turns,
+    texts: Turns,
 }
 
 impl Service {
@@ -55,27 +61,25 @@ impl Service {
         let directory = Arc::new(Directory::new(context));
         let catalog = Catalog::new(client.clone());
         let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.pages.clone()));
-        let (saved_meaning, exports) = Default::default();
-        let is_encrypted = settings.tls.is_some();
-        Service { catalog, client, auth, directory, metrics, is_encrypted, saved_meaning, exports }
+        Service {
+            health: Health::new(client.clone()),
+            catalog,
+            client,
+            auth,
+            directory,
+            metrics,
+            is_encrypted: settings.tls.is_some(),
+            stranger_log: StrangerLog::default(),
+            files: Places::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
+            exports: Turns::for_long_work(),
+            texts: Turns::for_text(),
+        }
     }
 
-    /// Returns the meaning of *saved* on this cluster, in words, from the last time it was asked.
-    pub fn saved_meaning(&self) -> String {
-        self.saved_meaning.lock().clone()
-    }
-
-    /// Asks the cluster for the meaning of *saved*.
-    pub async fn ask_saved_meaning(&self) -> Result<String, ClientError> {
-        let meaning = self.client.saved_meaning().await?.to_string();
-        self.saved_meaning.lock().clone_from(&meaning);
-        Ok(meaning)
-    }
-
-    /// Exports the current document.
-    pub async fn read(&self, id: &DocumentId, format: Format) -> Result<String, CatalogError> {
-        // Plain text is quick. The values of a sheet may take long.
-        let turn = if format == Format::Text { None } else { Some(self.turn().await?) };
+    /// Exports the current document for somebody who may read it.
+    pub async fn read(&self, grant: &Grant, id: &DocumentId, format: Format) -> Result<String, CatalogError> {
+        let turns = if format == Format::Text { &self.texts } else { &self.exports };
+        let turn = turns.take(grant.holder()).await?;
         let read = move |document: EncodedDocument| {
             // The thread stays busy even if nobody waits for the answer any more.
             let _turn = turn;
@@ -85,8 +89,8 @@ impl Service {
     }
 
     /// Waits for a turn of work that takes a thread for a long time.
-    pub async fn turn(&self) -> Result<OwnedSemaphorePermit, CatalogError> {
-        self.exports.take().await
+    pub async fn turn(&self, grant: &Grant) -> Result<Place, CatalogError> {
+        self.exports.take(grant.holder()).await
     }
 
     /// Makes something of the current document, on another thread.

@@ -1,21 +1,30 @@
 //! The life of the service from start to stop: connects to the cluster, opens the endpoints, and waits for
 //! the signal to stop.
 
+use std::convert::Infallible;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 
+use rustix::process::{Resource, getrlimit, setrlimit};
 use shared::client::{Client, ClientError};
+use shared::rt::SIMULATED;
 use shared::rt::net::TcpListener;
+use shared::rt::time::{Duration, timeout};
 use shared::rt::tls::pem::BadPem;
 
 use crate::auth::{BadKey, Keys, first_link};
 use crate::config::Settings;
+use crate::gateway::admission::{Budget, OPEN_FILES_NEEDED};
 use crate::gateway::certificate::Certificate;
 use crate::gateway::listener;
+use crate::health::{Health, HealthProblem};
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::service::Service;
 use crate::{control, http};
+
+/// Time that the last edits have to be saved, after the rooms have closed.
+const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 
 /// Reasons why the service does not start, or stops.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +32,9 @@ pub enum StartError {
     /// The cluster cannot be reached.
     #[error("the cluster: {0}")]
     Cluster(#[from] ClientError),
+    /// The service has stopped, and edits were not saved.
+    #[error("stopped with edits that are not saved ({0}); nobody was told that they are")]
+    Unsaved(String),
     /// The node beside the service does not start.
     #[error(transparent)]
     LocalNode(#[from] LocalNodeError),
@@ -43,7 +55,11 @@ pub enum StartError {
 }
 
 /// Runs until SIGTERM or SIGINT, then saves the open documents and returns.
+///
+/// # Errors
+/// The same as for [`run_until`].
 pub fn run(settings: Settings) -> Result<(), StartError> {
+    raise_open_files();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("service")
@@ -55,7 +71,8 @@ pub fn run(settings: Settings) -> Result<(), StartError> {
 /// Runs on the current runtime until `stop` returns a reason. Then it saves the open documents and returns.
 ///
 /// # Errors
-/// The address cannot be listened on, or the cluster cannot be reached.
+/// The address cannot be listened on, the cluster cannot be reached or has an unsafe setting, or edits
+/// were not saved at the end.
 pub async fn run_until(
     settings: Settings,
     stop: impl Future<Output = &'static str>,
@@ -90,22 +107,80 @@ pub async fn run_until(
     };
     let service = Arc::new(Service::new(client, &settings, keys));
     let requests = control::subscribe(&service.client).await?;
-    let saved = service.ask_saved_meaning().await?;
-    tracing::info!("saved means: {saved}");
+    // Other problems pass by themselves.
+    if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.look().await {
+        return Err(error.into());
+    }
     tracing::info!("Ready to accept connections on {address}");
     if is_new {
         first_link::print(&service.auth, address, certificate.is_some());
     }
+    let router = http::router(service.clone());
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
-        () = listener::serve(listener, certificate.clone(), http::router(service.clone())) => {}
+        never = service.health.run() => match never {},
+        never = revive(node.as_ref(), &service.health) => match never {},
+        () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         () = renewing => {}
         () = control::serve(service.clone(), requests) => {}
     }
     service.directory.stop().await;
+    check_all_saved(&service).await?;
     tracing::info!("stopped; every open document is saved");
     Ok(())
+}
+
+/// Waits until the last edits are saved. Edits that were given up earlier count as long as the cluster cannot
+/// save, because their authors could not send them again.
+async fn check_all_saved(service: &Service) -> Result<(), StartError> {
+    let settled = timeout(SETTLE_DEADLINE, service.client.settled()).await;
+    if settled == Ok(0) {
+        return Ok(());
+    }
+    match (service.health.check().await, settled) {
+        (Err(problem), _) => Err(StartError::Unsaved(problem.to_string())),
+        (Ok(_), Err(_)) => Err(StartError::Unsaved("the cluster did not confirm them in time".to_owned())),
+        (Ok(_), Ok(_)) => Ok(()),
+    }
+}
+
+/// Restarts the node beside the service when it has failed to write, and its disk takes writes again.
+async fn revive(node: Option<&LocalNode>, health: &Health) -> Infallible {
+    let mut looks = health.looks();
+    while let Some(node) = node
+        && looks.changed().await.is_ok()
+    {
+        let has_failed = matches!(
+            &*looks.borrow(),
+            Err(HealthProblem::Cluster(ClientError::Disk(address))) if *address == node.address()
+        );
+        if has_failed {
+            node.restart_if_there_is_room().await;
+            // What was seen meanwhile is about the old process.
+            looks.mark_unchanged();
+        }
+    }
+    std::future::pending().await
+}
+
+/// Raises the limit of open files as far as necessary and allowed. The usual limit is 1,024.
+fn raise_open_files() {
+    let (mut limit, needed) = (getrlimit(Resource::Nofile), OPEN_FILES_NEEDED as u64);
+    limit.current = limit.current.map(|current| current.max(needed).min(limit.maximum.unwrap_or(u64::MAX)));
+    // If the system refuses, the next lines tell.
+    let _ = setrlimit(Resource::Nofile, limit);
+    let files = open_files();
+    if files < OPEN_FILES_NEEDED {
+        let connections = Budget::of(files).admitted;
+        tracing::warn!(files, needed, "the limit of open files allows only {connections} connections");
+    }
+}
+
+/// Number of files that the service may have open.
+fn open_files() -> usize {
+    let limit = getrlimit(Resource::Nofile).current.filter(|_| !SIMULATED);
+    limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
 /// Connects to the cluster. A node beside the service may take long to read its files, so the service tries

@@ -178,8 +178,30 @@ pub const CLIENT_MESSAGES_PER_SECOND_MAX: u32 = 5_000;
 /// Most messages that one WebSocket client may send in one burst.
 pub const CLIENT_MESSAGES_BURST_MAX: u32 = 10_000;
 
-/// Most connections of the document service, HTTP and WebSocket.
+/// Most connections of the document service, HTTP and WebSocket, of people who have shown a right.
 pub const CONNECTIONS_MAX: usize = 20_000;
+
+/// Most connections of the document service that have not shown a right yet. One more ends an older one.
+pub const STRANGERS_MAX: usize = 1_000;
+
+/// Most bytes that a WebSocket may send before it has shown a right. The tokens of some documents fit.
+pub const STRANGER_BYTES_MAX: usize = 32 * 1024;
+
+/// Most documents that a WebSocket may ask for before it has shown a right to one.
+pub const STRANGER_DOCUMENTS_MAX: usize = 16;
+
+/// Most lines in a minute that the document service logs about strangers.
+pub const STRANGER_LOG_LINES_MAX: usize = 10;
+
+/// Longest reason in such a line, bytes.
+pub const STRANGER_LOG_LINE_BYTES_MAX: usize = 300;
+
+/// Open files that the document service keeps from its clients. It needs them for connections to nodes and
+/// for the processes of sheets. With a low limit of open files, it keeps a quarter of them.
+pub const OPEN_FILES_RESERVED: usize = 2_048;
+
+/// Longest head of an HTTP request, bytes. The longest token fits, beside some cookies.
+pub const HTTP_HEAD_BYTES_MAX: usize = 16 * 1024;
 
 /// Most documents that the document service holds open.
 pub const ROOMS_MAX: usize = 10_000;
@@ -275,6 +297,12 @@ pub const LONG_MESSAGE_BYTES_MIN: usize = 1024 * 1024;
 
 /// Most long messages that the service reads at the same time, from all WebSocket clients.
 pub const LONG_MESSAGES_MAX: usize = 8;
+
+/// Most of those that come from one person.
+pub const PERSON_LONG_MESSAGES_MAX: usize = 2;
+
+/// Slowest pace of a long message while others may wait for its place, bytes per second: one megabit.
+pub const LONG_MESSAGE_BYTES_PER_SECOND_MIN: usize = 125_000;
 
 /// Length of the pieces into which a longer update is cut, bytes. Each piece is merged in a millisecond, and
 /// relayed before the next.

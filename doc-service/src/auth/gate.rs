@@ -80,6 +80,14 @@ impl Auth {
         Ok(keys.check(token, now_s())?)
     }
 
+    /// Checks that a token is no link that has been revoked.
+    pub async fn check_link(&self, grant: &Grant) -> Result<(), Denied> {
+        match (&grant.scope, &grant.link) {
+            (Scope::Document(own), Some(_)) => self.role(grant, own).await.map(drop),
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the role in a document, if there is one.
     pub async fn role(&self, grant: &Grant, document: &DocumentId) -> Result<Role, Denied> {
         if grant.is_over(now_s()) {

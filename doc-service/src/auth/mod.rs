@@ -9,6 +9,7 @@
 //! - [`grant`]: the rights in a token. [`keys`]: reads and signs tokens; `signature` computes signatures.
 //! - [`links`]: links to documents, in the cluster. [`standing`]: the right of an open connection.
 //! - [`pages`]: pages that may use the service. [`quota`]: what one person may use at the same time.
+//!   [`places`]: places for long work, which everybody shares.
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the link for the first person. [`address`]: the
 //!   form of a link. [`lifetime`]: times such as `7d`.
 
@@ -21,6 +22,7 @@ pub mod keys;
 pub mod lifetime;
 pub mod links;
 pub mod pages;
+pub mod places;
 pub mod quota;
 mod signature;
 pub mod standing;
@@ -28,6 +30,7 @@ pub mod standing;
 pub use gate::{Auth, Denied};
 pub use grant::{Grant, Identity, Role};
 pub use keys::{BadKey, Keys};
+pub use places::{Place, Places};
 pub use standing::Standing;
 
 /// Rights of one open connection for its document.

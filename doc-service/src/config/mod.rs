@@ -5,5 +5,5 @@ mod rights;
 mod settings;
 
 pub use flags::{BadFlags, Flags, USAGE};
-pub use rights::{RightsFlags, RightsSettings};
+pub use rights::{RightsFlags, RightsSettings, SECRET_FILE};
 pub use settings::{BadSettings, CertificateFiles, Settings};

@@ -7,7 +7,7 @@ use super::BadSettings;
 use crate::auth::pages::{self, Pages};
 
 /// File of the secret in the folder of the documents.
-const SECRET: &str = "secret";
+pub const SECRET_FILE: &str = "secret";
 
 /// Values from the command line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl RightsSettings {
         let host = flags.allow_host.first();
         let needs_tokens = !is_loopback || host.is_some();
         if needs_tokens && public_key.is_none() {
-            secret_file = secret_file.or_else(|| Some(data?.join(SECRET)));
+            secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
         }
         let is_open = secret_file.is_none() && public_key.is_none();
         if is_open && needs_tokens {

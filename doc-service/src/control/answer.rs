@@ -49,6 +49,8 @@ pub async fn answer(service: &Service, message: ControlMessage) {
 async fn is_ours(service: &Service, id: &str) -> bool {
     match claim(&service.client, id).await {
         Ok(ours) => ours,
+        // Nobody can claim it, so every service answers. Otherwise nobody could delete a document now.
+        Err(error) if error.is_out_of_memory() => true,
         Err(error) => {
             tracing::warn!(%error, request = id, "a request was not claimed");
             false

@@ -30,7 +30,7 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 /// Size of the buffer for dropped bytes.
 const WASTE_BYTES: usize = 16 * 1024;
 
-/// A socket that lingers when it is dropped. It keeps its connection permit meanwhile.
+/// A socket that lingers when it is dropped. It keeps its place meanwhile.
 pub(super) struct Lingering {
     stream: Option<TcpStream>,
     incoming: Arc<Incoming>,
@@ -135,8 +135,11 @@ async fn linger(mut stream: TcpStream, incoming: Arc<Incoming>) {
         }
         io::Result::Ok(())
     };
-    let _ = timeout(LINGER_MAX, farewell).await;
-    drop(incoming);
+    tokio::select! {
+        biased;
+        () = incoming.evicted() => {}
+        _ = timeout(LINGER_MAX, farewell) => {}
+    }
 }
 
 #[cfg(test)]
@@ -144,17 +147,15 @@ mod tests {
     use shared::rt::net::TcpListener;
     use shared::rt::time::Instant;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::sync::Semaphore;
 
-    use super::super::incoming::long_message_permits;
+    use super::super::incoming::tests::stranger;
     use super::*;
 
     async fn pair() -> (Lingering, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (server, _) = listener.accept().await.unwrap();
-        let permit = Arc::new(Semaphore::new(1)).acquire_owned().await.unwrap();
-        (Lingering::new(server, Arc::new(Incoming::new(permit, long_message_permits()))), client)
+        (Lingering::new(server, Arc::new(stranger())), client)
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,21 +1,23 @@
-//! Accepts sockets and serves HTTP on them. It limits the number of connections and the time for the head of
-//! a request.
+//! Accepts sockets and serves HTTP on them. It limits the number of connections, and the time and length of
+//! the head of a request.
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::Router;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use shared::limits::CONNECTIONS_MAX;
+use shared::limits::HTTP_HEAD_BYTES_MAX;
 use shared::rt::net::{TcpListener, TcpStream};
-use shared::rt::task::JoinSet;
+use shared::rt::task::{self, JoinSet};
 use shared::rt::time::{Duration, sleep};
-use tokio::sync::Semaphore;
 
+use super::admission::{Admission, Budget};
 use super::certificate::Certificate;
-use super::incoming::{Incoming, long_message_permits};
+use super::incoming::{Incoming, long_message_places};
 use super::linger::Lingering;
+use crate::log::StrangerLog;
 
 /// Time limit for the head of a request.
 const HEAD_DEADLINE: Duration = Duration::from_secs(10);
@@ -24,27 +26,41 @@ const HEAD_DEADLINE: Duration = Duration::from_secs(10);
 /// first.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Serves connections until it is dropped. With a certificate, all of them are encrypted. Sockets
-/// beyond [`CONNECTIONS_MAX`] wait in the system's backlog.
+/// Serves connections until it is dropped. With a certificate, all of them are encrypted. The process may
+/// have `files` open files.
 ///
 /// Dropping it ends all connections except WebSockets, which their rooms close.
-pub async fn serve(listener: TcpListener, certificate: Option<Arc<Certificate>>, router: Router) {
-    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let long_messages = long_message_permits();
+pub async fn serve(
+    listener: TcpListener,
+    certificate: Option<Arc<Certificate>>,
+    router: Router,
+    files: usize,
+    log: &StrangerLog,
+) {
+    let admission = Arc::new(Admission::new(Budget::of(files)));
+    let long_messages = long_message_places();
     let mut connections = JoinSet::new();
     loop {
-        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         match accept(&listener).await {
-            Ok(socket) => {
-                connections.spawn(converse(
-                    socket,
-                    certificate.clone(),
-                    router.clone(),
-                    Incoming::new(permit, long_messages.clone()),
-                ));
+            Ok((socket, peer)) => {
+                let (ticket, has_evicted) = admission.arrive(peer.ip());
+                let incoming = Arc::new(Incoming::new(ticket, long_messages.clone()));
+                let (certificate, router) = (certificate.clone(), router.clone());
+                connections.spawn(async move {
+                    tokio::select! {
+                        biased;
+                        () = converse(socket, certificate, router, &incoming) => {}
+                        () = incoming.evicted() => {}
+                    }
+                });
+                if has_evicted {
+                    log.write("a connection was ended", &"too many have shown no token");
+                    // The evicted one must close before many more are opened.
+                    task::yield_now().await;
+                }
             }
             Err(error) => {
-                tracing::warn!(%error, "a connection was not accepted");
+                log.write("a connection was not accepted", &error);
                 sleep(ACCEPT_PAUSE).await;
             }
         }
@@ -52,18 +68,18 @@ pub async fn serve(listener: TcpListener, certificate: Option<Arc<Certificate>>,
     }
 }
 
-async fn accept(listener: &TcpListener) -> io::Result<TcpStream> {
-    let (socket, _) = listener.accept().await?;
-    // A keystroke is a small message that must not wait for others.
-    socket.set_nodelay(true)?;
-    Ok(socket)
+async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
+    let (socket, peer) = listener.accept().await?;
+    // A keystroke is a small message that must not wait for others. If this fails, the client is gone.
+    let _ = socket.set_nodelay(true);
+    Ok((socket, peer))
 }
 
 async fn converse(
     socket: TcpStream,
     certificate: Option<Arc<Certificate>>,
     router: Router,
-    incoming: Incoming,
+    incoming: &Arc<Incoming>,
 ) {
     let socket = match certificate {
         None => Ok(socket),
@@ -73,12 +89,15 @@ async fn converse(
         Ok(socket) => socket,
         Err(error) => return tracing::debug!(%error, "a client did not agree on encryption"),
     };
-    let incoming = Arc::new(incoming);
     let router = router.layer(axum::Extension(incoming.clone()));
     let served = hyper::server::conn::http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_DEADLINE)
-        .serve_connection(TokioIo::new(Lingering::new(socket, incoming)), TowerToHyperService::new(router))
+        .max_buf_size(HTTP_HEAD_BYTES_MAX)
+        .serve_connection(
+            TokioIo::new(Lingering::new(socket, incoming.clone())),
+            TowerToHyperService::new(router),
+        )
         .with_upgrades()
         .await;
     if let Err(error) = served {

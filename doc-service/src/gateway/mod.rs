@@ -4,6 +4,7 @@
 //!
 //! - [`listener`]: accepts sockets and serves HTTP with time limits. [`incoming`]: limits incoming bytes.
 //!   `linger`: closes sockets. [`certificate`]: encrypts them.
+//! - [`admission`]: the places for connections, and the budget of strangers.
 //! - [`socket`]: serves one WebSocket client.
 //! - [`connection`]: its state machine: frames go in, outputs come out. `identity`: the names in awareness
 //!   states.
@@ -11,6 +12,7 @@
 //! - [`long_edit`]: splits a long edit into many short ones.
 //! - [`rate`]: limits the messages of one client.
 
+pub mod admission;
 pub mod certificate;
 pub mod connection;
 pub mod hocuspocus;

@@ -11,6 +11,7 @@ use futures_util::stream::{FuturesUnordered, SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use shared::document::update::{Bounds, Pieces};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, LONG_MESSAGE_BYTES_MIN, PIECE_BYTES};
+use shared::names::DocumentId;
 use shared::protocol;
 use shared::rt::task;
 use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
@@ -18,7 +19,7 @@ use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
 use super::connection::{Connection, Output, REASSURE_EVERY, TICK_EVERY, reassurance};
-use super::incoming::{Incoming, LONG_TOO_EARLY, PERMIT_IS_OVER};
+use super::incoming::{self, Incoming};
 use super::long_edit::LongEdit;
 use crate::auth::{Role, Standing};
 use crate::directory::Membership;
@@ -40,6 +41,22 @@ pub struct Wishes {
     pub saved: bool,
     /// `?access=1`: the right of the client, before all other messages and whenever it changes.
     pub access: bool,
+}
+
+/// Checks the right of a WebSocket to a document. From then on it is no stranger.
+///
+/// # Errors
+/// It has no right, or there is no place for it.
+pub async fn enter(
+    service: &Service,
+    incoming: &Incoming,
+    token: Option<&str>,
+    id: DocumentId,
+) -> Result<Standing, CloseReason> {
+    let grant = service.auth.enter(token)?;
+    let standing = Standing::begin(Arc::clone(&service.auth), grant, id).await?;
+    incoming.enter(&standing)?;
+    Ok(standing)
 }
 
 /// Serves one client until it leaves or is closed.
@@ -284,12 +301,7 @@ pub fn broken(error: axum::Error) -> Option<CloseReason> {
             Some(CloseReason::TooBig("the message", LONG_MESSAGE_BYTES_MAX))
         }
         Some(tungstenite::Error::Utf8(_)) => Some(CloseReason::NotBinary),
-        Some(tungstenite::Error::Io(error)) if error.kind() == PERMIT_IS_OVER => {
-            Some(CloseReason::SlowMessage)
-        }
-        Some(tungstenite::Error::Io(error)) if error.kind() == LONG_TOO_EARLY => {
-            Some(CloseReason::TooBig("a message before a document is open", LONG_MESSAGE_BYTES_MIN))
-        }
+        Some(tungstenite::Error::Io(error)) => incoming::refusal(error),
         Some(tungstenite::Error::Protocol(
             tungstenite::error::ProtocolError::ResetWithoutClosingHandshake,
         )) => None,

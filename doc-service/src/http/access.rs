@@ -14,6 +14,7 @@ use crate::service::Service;
 
 /// Query of the address.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AccessQuery {
     document: Option<String>,
 }

@@ -9,10 +9,11 @@ use axum::http::request::Parts;
 
 use super::HttpError;
 use crate::auth::Grant;
+use crate::gateway::incoming::Incoming;
 use crate::service::Service;
 
 /// Rights of the sender. A handler with this argument answers only if the token is valid, or if nobody needs
-/// one.
+/// one. The connection is then no stranger any more.
 #[derive(Debug)]
 pub struct Caller(pub Grant);
 
@@ -20,7 +21,13 @@ impl FromRequestParts<Arc<Service>> for Caller {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
-        Ok(Caller(service.auth.enter(bearer(&parts.headers))?))
+        let grant = service.auth.enter(bearer(&parts.headers))?;
+        service.auth.check_link(&grant).await?;
+        if let Some(incoming) = parts.extensions.get::<Arc<Incoming>>() {
+            // Without a place for its connection, the request is answered all the same.
+            let _ = incoming.admit(&grant);
+        }
+        Ok(Caller(grant))
     }
 }
 

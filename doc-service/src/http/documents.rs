@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
-use super::{Caller, HttpError, files};
+use super::{Caller, HttpError, NoQuery, files};
 use crate::auth::Role;
 use crate::auth::gate::Listed;
 use crate::catalog::{CatalogError, Meta, NewDocument};
@@ -35,6 +35,7 @@ pub struct Create {
 
 /// Query of `GET /documents`.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct List {
     workspace: Option<String>,
     #[serde(default)]
@@ -44,10 +45,20 @@ pub struct List {
 
 /// Query of `GET /documents/{ID}`.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Read {
     format: Option<String>,
     /// Name of the only sheet that is wanted.
     sheet: Option<String>,
+}
+
+impl Read {
+    fn checked(self) -> Result<Read, HttpError> {
+        if self.sheet.is_some() && !matches!(self.format.as_deref(), Some("csv" | "tsv")) {
+            return Err(HttpError::bad_request("only the formats csv and tsv take the name of a sheet"));
+        }
+        Ok(self)
+    }
 }
 
 /// Body of `PATCH /documents/{ID}`.
@@ -61,6 +72,7 @@ pub struct Rename {
 pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
     body: Result<Json<Create>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let Json(Create { kind, title, id, workspace }) = body?;
@@ -95,16 +107,16 @@ pub async fn read(
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (id, Query(Read { format, sheet })) = (document_id(id)?, query?);
+    let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
     service.auth.allow(&grant, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
         return Ok(Json(service.catalog.info(&id).await?).into_response());
     }
     if let Some(file) = files::wanted(format.as_deref(), sheet.as_deref()) {
-        return files::download(&service, &id, file, sheet).await;
+        return files::download(&service, &grant, &id, file, sheet).await;
     }
     let format: Format = format.as_deref().unwrap_or("json").parse().map_err(HttpError::bad_request)?;
-    let body = service.read(&id, format).await?;
+    let body = service.read(&grant, &id, format).await?;
     Ok(([(CONTENT_TYPE, format.content_type())], body).into_response())
 }
 
@@ -115,7 +127,7 @@ pub async fn exists(
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (id, Query(Read { format, sheet })) = (document_id(id)?, query?);
+    let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
     service.auth.allow(&grant, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
         return Ok(Json(service.catalog.info(&id).await?).into_response());
@@ -142,6 +154,7 @@ pub async fn exists(
 pub async fn rename(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
     id: Result<Path<String>, PathRejection>,
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
@@ -154,6 +167,7 @@ pub async fn rename(
 pub async fn delete(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;

@@ -125,6 +125,7 @@ fn words(status: StatusCode, rejection: &str) -> String {
         ("Failed to deserialize the JSON body into the target type: ", "the body is not understood: "),
         ("Failed to parse the request body as JSON: ", "the body is no JSON: "),
     ];
+    let rejection = &rejection.replace("there are no fields", "this address takes no parameters");
     let found = inner.iter().find_map(|(theirs, ours)| Some((ours, rejection.strip_prefix(theirs)?)));
     found.map_or_else(|| rejection.to_owned(), |(ours, reason)| format!("{ours}{reason}"))
 }

@@ -16,15 +16,16 @@ use shared::document::file::export::Exported;
 use shared::document::file::text::{self, TextForm};
 use shared::document::file::{Format, Imported, Options, process};
 use shared::document::sheet::Locale;
-use shared::limits::{FILE_BYTES_MAX, FILES_HELD_MAX};
+use shared::limits::FILE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use shared::rt::rng::random_u64;
 use shared::rt::task;
 use shared::rt::time::{Duration, timeout};
-use tokio::sync::Semaphore;
 
+use super::query::Switch;
 use super::{Caller, HttpError};
+use crate::auth::Grant;
 use crate::catalog::{CatalogError, Meta, NewDocument};
 use crate::export;
 use crate::save::load::EncodedDocument;
@@ -32,9 +33,6 @@ use crate::service::Service;
 
 /// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
 const NOT_KEPT: &str = "x-not-kept";
-
-/// Places for files in memory. Without them, files that wait for their turn could take all memory.
-static PLACES: Semaphore = Semaphore::const_new(FILES_HELD_MAX);
 
 /// Longest wait for a place.
 const PLACE_DEADLINE: Duration = Duration::from_secs(20);
@@ -47,6 +45,7 @@ const SAVED_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Query of `POST /files`.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Import {
     title: Option<String>,
     id: Option<String>,
@@ -54,23 +53,36 @@ pub struct Import {
     /// Country of the person, such as `de_DE`.
     #[serde(default)]
     locale: String,
-    /// True to see the first rows of a text file, without a new document.
+    /// On to see the first rows of a text file, without a new document.
     #[serde(default)]
-    preview: bool,
+    preview: Switch,
     encoding: Option<String>,
     separator: Option<char>,
     decimal: Option<char>,
 }
 
 impl Import {
+    /// Returns the locale. A browser may name a country that is not known here, which means English.
+    fn locale(&self) -> Result<Locale, HttpError> {
+        let language = self.locale.split(['_', '.', '@']).next().unwrap_or_default();
+        let is_language =
+            matches!(language.len(), 2 | 3) && language.bytes().all(|it| it.is_ascii_lowercase());
+        if !is_language && !self.locale.is_empty() {
+            return Err(HttpError::bad_request("a locale is a language and a country, such as de_DE"));
+        }
+        Ok(Locale::named(&self.locale))
+    }
+
     /// Returns the form of a text file: the guessed one, with the wishes of the person.
-    fn form(&self, file: &[u8], locale: &Locale) -> TextForm {
+    fn form(&self, file: &[u8], locale: &Locale) -> Result<TextForm, HttpError> {
         let guessed = text::guess(file, locale);
-        TextForm {
+        let form = TextForm {
             encoding: self.encoding.clone().unwrap_or(guessed.encoding),
             separator: self.separator.unwrap_or(guessed.separator),
             decimal: self.decimal.unwrap_or(guessed.decimal),
-        }
+        };
+        form.check().map_err(HttpError::bad_request)?;
+        Ok(form)
     }
 }
 
@@ -82,22 +94,26 @@ pub async fn import(
     query: Result<Query<Import>, QueryRejection>,
     request: Request,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {
-    let Query(import) = query?;
-    let Ok(Ok(_place)) = timeout(PLACE_DEADLINE, PLACES.acquire()).await else {
-        return Err(CatalogError::Busy.into());
-    };
+    let Query(mut import) = query?;
+    // Browsers write `de-DE`.
+    import.locale = import.locale.replace('-', "_");
+    let locale = import.locale()?;
+    let may_create = || service.auth.may_create(&grant, import.id.as_deref(), import.workspace.clone());
+    may_create().await?;
+    let place = timeout(PLACE_DEADLINE, service.files.take(grant.holder())).await;
+    let _place = place.map_err(|_| CatalogError::Busy)?;
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
         .await
         .map_err(|_| HttpError::too_slow("the file did not arrive in time"))?
         .map_err(|_| HttpError::too_large(format!("a file has at most {FILE_BYTES_MAX} bytes")))?;
-    let workspace = service.auth.may_create(&grant, import.id.as_deref(), import.workspace.clone()).await?;
-    let locale = Locale::named(&import.locale);
-    let form = import.form(&file, &locale);
-    if import.preview {
+    // The right may have ended while the file came.
+    let workspace = may_create().await?;
+    let form = import.form(&file, &locale)?;
+    if import.preview == Switch::On {
         let preview = text::preview(&file, Some(&form), &locale).map_err(HttpError::bad_request)?;
         return Ok((StatusCode::OK, Json(json!(preview))));
     }
-    let turn = service.turn().await?;
+    let turn = service.turn(&grant).await?;
     let options = Options { locale: import.locale, text: Some(form) };
     let read = move || {
         let _turn = turn;
@@ -152,11 +168,12 @@ pub(super) fn wanted(format: Option<&str>, sheet: Option<&str>) -> Option<Format
 /// Answers with a document as a file.
 pub(super) async fn download(
     service: &Service,
+    grant: &Grant,
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
 ) -> Result<Response, HttpError> {
-    let turn = service.turn().await?;
+    let turn = service.turn(grant).await?;
     let file = move |document: EncodedDocument| {
         let _turn = turn;
         export::file(document.kind, &document.update, format, sheet.as_deref())

@@ -10,29 +10,24 @@ use axum::response::IntoResponse;
 use serde_json::{Value, json};
 
 use super::caller::bearer;
-use super::{Caller, HttpError};
+use super::{Caller, HttpError, NoQuery};
 use crate::auth::Role;
-use crate::health;
 use crate::service::Service;
 
 /// The answer for strangers if something is wrong.
 const SECRET_REASON: &str =
     "documents cannot be edited and saved now; ask with a token for everything to learn why";
 
-/// Needs no token, so that every monitor can ask. Returns 200 if documents can be edited and saved now.
-/// Returns 503 if the cluster does not answer, is down, or cannot write to its disk. The reason has addresses
-/// of the cluster, so only whoever may do everything is told.
+/// Needs no token, so that every monitor can ask. Returns 200 if every primary has just saved a write, and
+/// 503 otherwise. The reason has addresses of the cluster, so only whoever may do everything is told.
 pub async fn healthz(
     State(service): State<Arc<Service>>,
+    _: NoQuery,
     headers: HeaderMap,
 ) -> Result<Json<Value>, HttpError> {
-    let outcome = match health::check(&service.client).await {
-        Ok(()) => service.ask_saved_meaning().await.map_err(|error| error.to_string()),
-        Err(problem) => Err(problem.to_string()),
-    };
-    match outcome {
-        Ok(saved) => Ok(Json(json!({ "status": "ok", "saved": saved }))),
-        Err(reason) if may_know(&service, &headers) => Err(HttpError::unavailable(reason)),
+    match service.health.ask().await {
+        Ok(saved) => Ok(Json(json!({ "status": "ok", "saved": saved.to_string() }))),
+        Err(problem) if may_know(&service, &headers) => Err(HttpError::unavailable(problem)),
         Err(_) => Err(HttpError::unavailable(SECRET_REASON)),
     }
 }
@@ -46,8 +41,11 @@ fn may_know(service: &Service, headers: &HeaderMap) -> bool {
 pub async fn metrics(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
 ) -> Result<impl IntoResponse, HttpError> {
     service.auth.allow_everywhere(&grant, Role::Admin)?;
-    let text = service.metrics.text(&service.saved_meaning());
+    let saved = service.health.looks().borrow().clone();
+    let text =
+        service.metrics.text(&saved.map_or_else(|_| "nothing is saved now".to_owned(), |it| it.to_string()));
     Ok(([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
 }

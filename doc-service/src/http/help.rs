@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::http::header::HOST;
 
+use super::NoQuery;
 use crate::service::Service;
 
 /// The text, with placeholders for the address of the service. It is plain text, so a browser interprets
@@ -39,15 +40,17 @@ Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?tok
   PATCH  /links/ID?link=LINK                          {\"role\": \"write\"}
   DELETE /links/ID?link=LINK                          it is revoked, also for those who are here
 
-  GET    /healthz                                     whether edits can be saved now
+  GET    /healthz                                     whether every primary saves a write now
   GET    /metrics                                     counters, for Prometheus
   GET    /licences                                    of the packages in the page for the browser
+
+A query parameter that is not understood is refused.
 
 With Redis clients: doc-service/CONTROL.md
 ";
 
 /// Returns 200 and the addresses of this service.
-pub async fn text(State(service): State<Arc<Service>>, headers: HeaderMap) -> String {
+pub async fn text(State(service): State<Arc<Service>>, _: NoQuery, headers: HeaderMap) -> String {
     with_addresses(TEXT, &headers, service.is_encrypted)
 }
 

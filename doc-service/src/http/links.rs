@@ -12,7 +12,7 @@ use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
 use shared::names::DocumentId;
 
 use super::documents::document_id;
-use super::{Caller, HttpError};
+use super::{Caller, HttpError, NoQuery};
 use crate::auth::gate::now_s;
 use crate::auth::grant::{Scope, is_person};
 use crate::auth::links::Link;
@@ -37,6 +37,7 @@ pub struct Change {
 
 /// Query that names a link.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Which {
     link: String,
 }
@@ -47,6 +48,7 @@ type Id = Result<Path<String>, PathRejection>;
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
     id: Id,
 ) -> Result<Json<Value>, HttpError> {
     let id = allowed(&service, &grant, id).await?;
@@ -58,6 +60,7 @@ pub async fn list(
 pub async fn make(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
+    _: NoQuery,
     id: Id,
     body: Result<Json<Make>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {

@@ -12,7 +12,7 @@
 //! - [`health`]: `/healthz` and `/metrics`.
 //! - [`access`]: `/access`: the sender's rights. [`links`]: `/links/{ID}`: links to a document.
 //! - [`caller`]: the token of a request. [`origin`]: pages of other origins.
-//! - [`error`]: answers to failed requests.
+//! - [`query`]: parameters in addresses. [`error`]: answers to failed requests.
 
 pub mod access;
 pub mod caller;
@@ -24,6 +24,7 @@ pub mod help;
 pub mod links;
 pub mod origin;
 pub mod page;
+pub mod query;
 pub mod roots;
 pub mod sheets;
 pub mod websocket;
@@ -43,6 +44,7 @@ use crate::sheet::OpenSheets;
 
 pub use caller::Caller;
 pub use error::HttpError;
+pub use query::NoQuery;
 
 /// Time limit for a request, from its head to its answer, including the arrival of its body. It does not
 /// apply to WebSockets, as they are answered at once.

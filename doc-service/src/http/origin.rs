@@ -32,7 +32,7 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
     };
     let mut response = match pages.check(source) {
         Err(stranger) => {
-            tracing::info!(%stranger, "a request was refused");
+            service.stranger_log.write("a request was refused", &stranger);
             HttpError::forbidden(stranger).into_response()
         }
         Ok(Sender::Own) => next.run(request).await,

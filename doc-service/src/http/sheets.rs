@@ -4,24 +4,24 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::rejection::{PathRejection, QueryRejection};
+use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::ws::{WebSocket, WebSocketUpgrade};
 use axum::extract::{Path, Query};
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use shared::limits::SHEET_MESSAGE_BYTES_MAX;
-use shared::rt::task;
 
 use super::HttpError;
 use super::caller::bearer;
-use super::websocket::{bounded, document, standing, turn_away};
+use super::websocket::{accept, document, turn_away};
 use crate::gateway;
 use crate::gateway::incoming::Incoming;
 use crate::sheet::{OpenSheets, socket};
 
 /// Query of the address.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct TokenQuery {
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
@@ -43,22 +43,15 @@ pub async fn upgrade(
             "a sheet is shown here by a WebSocket, see the page at /d/ID",
         ));
     };
-    let machine = task::Machine::current();
-    let serve = move |socket: WebSocket| {
-        machine.run(async move {
-            match asked {
-                Ok((id, query)) => {
-                    let token = bearer(&headers).or(query.token.as_deref());
-                    match standing(sheets.service(), token, id).await {
-                        Ok(standing) => socket::serve(socket, &incoming, sheets, standing).await,
-                        Err(denied) => {
-                            gateway::socket::turn_away(socket, sheets.service(), &denied.into()).await;
-                        }
-                    }
-                }
-                Err(error) => turn_away(socket, sheets.service(), error).await,
-            }
-        })
-    };
-    Ok(bounded(upgrade, SHEET_MESSAGE_BYTES_MAX).on_upgrade(serve))
+    Ok(accept(upgrade, SHEET_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
+        let (id, query) = match asked {
+            Ok(asked) => asked,
+            Err(error) => return turn_away(socket, sheets.service(), error).await,
+        };
+        let token = bearer(&headers).or(query.token.as_deref());
+        match gateway::socket::enter(sheets.service(), &incoming, token, id).await {
+            Ok(standing) => socket::serve(socket, &incoming, sheets, standing).await,
+            Err(reason) => gateway::socket::turn_away(socket, sheets.service(), &reason).await,
+        }
+    }))
 }

@@ -18,12 +18,12 @@ use shared::limits::LONG_MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::rt::task;
 
-use super::HttpError;
 use super::caller::bearer;
-use crate::auth::{Denied, Standing};
+use super::query::Switch;
+use super::{HttpError, NoQuery};
 use crate::gateway::hocuspocus;
 use crate::gateway::incoming::Incoming;
-use crate::gateway::socket::{self, Wishes};
+use crate::gateway::socket::{self, Wishes, enter};
 use crate::outbox::CloseReason;
 use crate::service::Service;
 
@@ -32,11 +32,14 @@ const BUFFER_BYTES: usize = 16 * 1024;
 
 /// Query of the address.
 #[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct JoinQuery {
     /// `saved=1`: the client wants to know which of its edits are saved.
-    saved: Option<String>,
+    #[serde(default)]
+    saved: Switch,
     /// `access=1`: the client wants to know its right to the document, now and whenever it changes.
-    access: Option<String>,
+    #[serde(default)]
+    access: Switch,
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
 }
@@ -59,45 +62,35 @@ pub async fn upgrade(
             "a document is opened here by a WebSocket, with y-websocket",
         ));
     };
-    // Axum starts the task of the socket itself.
-    let machine = task::Machine::current();
-    let serve = move |socket: WebSocket| {
-        machine.run(async move {
-            match asked {
-                Ok((id, query)) => {
-                    let wishes = Wishes {
-                        saved: query.saved.as_deref() == Some("1"),
-                        access: query.access.as_deref() == Some("1"),
-                    };
-                    let token = bearer(&headers).or(query.token.as_deref());
-                    match standing(&service, token, id).await {
-                        Ok(standing) => {
-                            socket::serve(socket, &incoming, service, standing, wishes).await;
-                        }
-                        Err(denied) => socket::turn_away(socket, &service, &denied.into()).await,
-                    }
-                }
-                Err(error) => turn_away(socket, &service, error).await,
-            }
-        })
-    };
-    Ok(bounded(upgrade, LONG_MESSAGE_BYTES_MAX).on_upgrade(serve))
+    Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
+        let (id, query) = match asked {
+            Ok(asked) => asked,
+            Err(error) => return turn_away(socket, &service, error).await,
+        };
+        let wishes = Wishes { saved: query.saved == Switch::On, access: query.access == Switch::On };
+        match enter(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
+            Ok(standing) => socket::serve(socket, &incoming, service, standing, wishes).await,
+            Err(reason) => socket::turn_away(socket, &service, &reason).await,
+        }
+    }))
 }
 
 /// Upgrades a request of HocuspocusProvider. Its documents and their tokens come in messages.
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<Incoming>>,
+    query: Result<NoQuery, HttpError>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
     let Ok(upgrade) = upgrade else {
         return Err(HttpError::upgrade_required("this address is for HocuspocusProvider"));
     };
-    let machine = task::Machine::current();
-    let serve = move |socket: WebSocket| {
-        machine.run(async move { hocuspocus::serve(socket, incoming, service).await })
-    };
-    Ok(bounded(upgrade, LONG_MESSAGE_BYTES_MAX).on_upgrade(serve))
+    Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
+        match query {
+            Ok(_) => hocuspocus::serve(socket, incoming, service).await,
+            Err(error) => turn_away(socket, &service, error).await,
+        }
+    }))
 }
 
 /// Answers WebSocket clients at the addresses of HTTP requests: their address lacks `/ws`, or names no
@@ -124,25 +117,10 @@ pub async fn nowhere(
     let Ok(upgrade) = upgrade else {
         return Err(HttpError::not_found("there is nothing at this address"));
     };
-    let machine = task::Machine::current();
-    let serve = move |socket: WebSocket| {
-        machine.run(async move {
-            let error = HttpError::not_found("there is no document at this address: they are at /ws/NAME");
-            turn_away(socket, &service, error).await;
-            drop(incoming);
-        })
-    };
-    Ok(bounded(upgrade, LONG_MESSAGE_BYTES_MAX).on_upgrade(serve))
-}
-
-/// Returns the right of a new connection to a document.
-pub(super) async fn standing(
-    service: &Service,
-    token: Option<&str>,
-    id: DocumentId,
-) -> Result<Standing, Denied> {
-    let grant = service.auth.enter(token)?;
-    Standing::begin(service.auth.clone(), grant, id).await
+    Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, _| async move {
+        let error = HttpError::not_found("there is no document at this address: they are at /ws/NAME");
+        turn_away(socket, &service, error).await;
+    }))
 }
 
 pub(super) async fn turn_away(socket: WebSocket, service: &Service, error: HttpError) {
@@ -153,10 +131,30 @@ pub(super) fn document(id: Result<Path<String>, PathRejection>) -> Result<Docume
     id?.parse().map_err(HttpError::bad_request)
 }
 
-pub(super) fn bounded(upgrade: WebSocketUpgrade, bytes_max: usize) -> WebSocketUpgrade {
+/// Upgrades a request, and serves the WebSocket. Its messages have at most this length. The client has the
+/// budget of a stranger until it has [entered](enter).
+pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
+    upgrade: WebSocketUpgrade,
+    bytes_max: usize,
+    incoming: Arc<Incoming>,
+    serve: impl FnOnce(WebSocket, Arc<Incoming>) -> F + Send + 'static,
+) -> Response {
+    // Axum starts the task of the socket itself.
+    let machine = task::Machine::current();
+    let serve = move |socket| {
+        machine.run(async move {
+            incoming.begin_messages();
+            tokio::select! {
+                biased;
+                () = serve(socket, Arc::clone(&incoming)) => {}
+                () = incoming.evicted() => {}
+            }
+        })
+    };
     upgrade
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(BUFFER_BYTES)
         .max_message_size(bytes_max)
         .max_frame_size(bytes_max)
+        .on_upgrade(serve)
 }

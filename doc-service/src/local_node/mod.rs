@@ -7,17 +7,19 @@
 //! # Layout
 //!
 //! - [`port`]: chooses the port, and finds it again. [`settings`]: `DIR/node.conf`, with the password.
+//! - [`folder`]: the rights to the folder, and the room on its disk.
 //! - [`supervisor`]: starts the process, and starts it again when it has ended.
 
+mod folder;
 mod port;
 mod settings;
 mod supervisor;
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use shared::client::{Address, ClientConfig};
-use shared::rt::fs;
+use shared::rt::task;
 
 use settings::NodeSettings;
 use supervisor::Supervisor;
@@ -52,6 +54,7 @@ pub enum LocalNodeError {
 /// A running node. It is stopped when this is dropped.
 #[derive(Debug)]
 pub struct LocalNode {
+    data: PathBuf,
     port: u16,
     password: Option<String>,
     supervisor: Supervisor,
@@ -61,23 +64,37 @@ impl LocalNode {
     /// Starts the node of a data folder, which is made if it is missing.
     pub async fn start(data: &Path) -> Result<LocalNode, LocalNodeError> {
         let folder = data.join(FOLDER);
-        fs::create_dir_all(&folder)
-            .map_err(|error| LocalNodeError::File(folder.display().to_string(), error))?;
+        folder::prepare(data).map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
         let settings = NodeSettings::of(data)
             .map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
         let port = port::of(&folder).await?;
         let supervisor = Supervisor::start(port, &folder, &settings.file)
             .map_err(|error| LocalNodeError::File("the thread of the node".into(), error))?;
         tracing::info!("Redis clients find the documents on 127.0.0.1:{port}");
-        Ok(LocalNode { port, password: settings.password, supervisor })
+        Ok(LocalNode { data: data.to_owned(), port, password: settings.password, supervisor })
     }
 
     /// Makes a client use this node. Only this folder has its password. So if another node gets the port, the
     /// client does not write there.
     pub fn is_used_by(&self, client: &mut ClientConfig) {
-        client.seeds = vec![Address::new("127.0.0.1", self.port)];
+        client.seeds = vec![self.address()];
         client.username = None;
         client.password.clone_from(&self.password);
+    }
+
+    /// The address for Redis clients.
+    pub fn address(&self) -> Address {
+        Address::new("127.0.0.1", self.port)
+    }
+
+    /// Restarts the node if its disk takes writes. A node that has failed to write takes no more until then,
+    /// but it still answers reads. Returns when the old process has ended.
+    pub async fn restart_if_there_is_room(&self) {
+        let data = self.data.clone();
+        if task::spawn_blocking(move || folder::has_room(&data)).await.unwrap_or(false) {
+            tracing::info!("the disk takes writes again; the node is restarted");
+            self.supervisor.restart().await;
+        }
     }
 
     /// Checks that the process has not ended since its first start.

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use shared::resp::inline;
 use shared::rt::{fs, rng};
 
-const FILE: &str = "node.conf";
+pub(super) const FILE: &str = "node.conf";
 
 /// Random bytes in a password.
 const PASSWORD_BYTES: usize = 24;

@@ -10,6 +10,7 @@ use std::thread::{self, JoinHandle};
 
 use rustix::process::{Pid, Signal, kill_process};
 use shared::rt::time::{Duration, Instant};
+use tokio::sync::oneshot;
 
 /// The program of the node. It lies beside this one.
 const PROGRAM: &str = "rustidocs-node";
@@ -25,10 +26,14 @@ const STEADY_AFTER: Duration = Duration::from_secs(30);
 /// Time for the process to write its log to disk and to end. After that, it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
+/// An order to restart the process. It is dropped when the old one has ended.
+type Restart = oneshot::Sender<()>;
+
 /// The thread that runs the process. The process is stopped when this is dropped.
 #[derive(Debug)]
 pub(super) struct Supervisor {
-    stop: Option<SyncSender<()>>,
+    /// Asks for restarts. Without it, the thread stops.
+    orders: Option<SyncSender<Restart>>,
     thread: Option<JoinHandle<()>>,
     first_end: Arc<OnceLock<String>>,
 }
@@ -36,14 +41,22 @@ pub(super) struct Supervisor {
 impl Supervisor {
     /// Starts a node on this port, with its files in `folder/PORT`.
     pub(super) fn start(port: u16, folder: &Path, settings: &Path) -> io::Result<Supervisor> {
-        let (stop, stopped) = sync_channel(1);
+        let (orders, ordered) = sync_channel(1);
         let first_end = Arc::new(OnceLock::new());
         let (folder, settings, ends) = (folder.to_owned(), settings.to_owned(), first_end.clone());
         // The kernel stops the process when the thread that started it ends. So the thread lives as long as
         // the service.
         let thread = thread::Builder::new().name("node".into());
-        let thread = thread.spawn(move || supervise(&stopped, &ends, || spawn(port, &folder, &settings)))?;
-        Ok(Supervisor { stop: Some(stop), thread: Some(thread), first_end })
+        let thread = thread.spawn(move || supervise(&ordered, &ends, || spawn(port, &folder, &settings)))?;
+        Ok(Supervisor { orders: Some(orders), thread: Some(thread), first_end })
+    }
+
+    /// Stops the process, and waits until it has ended. The next one is started at once.
+    pub(super) async fn restart(&self) {
+        let (restart, ended) = oneshot::channel();
+        if self.orders.as_ref().is_some_and(|orders| orders.try_send(restart).is_ok()) {
+            let _ = ended.await;
+        }
     }
 
     /// The reason, in words, if the process has ended at least once.
@@ -54,22 +67,25 @@ impl Supervisor {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        drop(self.stop.take());
+        drop(self.orders.take());
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
     }
 }
 
-fn supervise(stop: &Receiver<()>, first_end: &OnceLock<String>, start: impl Fn() -> io::Result<Child>) {
+fn supervise(
+    orders: &Receiver<Restart>,
+    first_end: &OnceLock<String>,
+    start: impl Fn() -> io::Result<Child>,
+) {
     let mut wait = AGAIN_AFTER.0;
     loop {
         let started = Instant::now();
-        let how = match start() {
-            Ok(mut child) => match until_ended(&mut child, stop) {
-                Some(status) => status.to_string(),
-                None => return terminate(&mut child),
-            },
+        let how = match start().map(|mut child| until_ended(&mut child, orders)) {
+            Ok(End::Stopped) => return,
+            Ok(End::Restarted) => continue,
+            Ok(End::Exited(status)) => status.to_string(),
             Err(error) => error.to_string(),
         };
         if started.elapsed() >= STEADY_AFTER {
@@ -77,27 +93,33 @@ fn supervise(stop: &Receiver<()>, first_end: &OnceLock<String>, start: impl Fn()
         }
         tracing::error!("the node has ended ({how}); it is started again");
         let _ = first_end.set(how);
-        if is_stopped(stop, wait) {
+        if matches!(orders.recv_timeout(wait), Err(RecvTimeoutError::Disconnected)) {
             return;
         }
         wait = (wait * 2).min(AGAIN_AFTER.1);
     }
 }
 
-/// Waits until the process has ended. Returns `None` if the service stops before.
-fn until_ended(child: &mut Child, stop: &Receiver<()>) -> Option<ExitStatus> {
-    loop {
-        if let Ok(Some(status)) = child.try_wait() {
-            return Some(status);
-        }
-        if is_stopped(stop, LOOK_EVERY) {
-            return None;
-        }
-    }
+/// Reasons why the process has ended.
+enum End {
+    Exited(ExitStatus),
+    Restarted,
+    /// The service stops.
+    Stopped,
 }
 
-fn is_stopped(stop: &Receiver<()>, within: Duration) -> bool {
-    !matches!(stop.recv_timeout(within), Err(RecvTimeoutError::Timeout))
+/// Waits until the process has ended, by itself or by an order.
+fn until_ended(child: &mut Child, orders: &Receiver<Restart>) -> End {
+    loop {
+        if let Ok(Some(status)) = child.try_wait() {
+            return End::Exited(status);
+        }
+        let order = orders.recv_timeout(LOOK_EVERY);
+        if !matches!(order, Err(RecvTimeoutError::Timeout)) {
+            terminate(child);
+            return if order.is_ok() { End::Restarted } else { End::Stopped };
+        }
+    }
 }
 
 fn terminate(child: &mut Child) {

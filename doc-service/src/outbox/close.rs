@@ -43,6 +43,8 @@ pub enum CloseReason {
     Damaged(String),
 }
 
+impl std::error::Error for CloseReason {}
+
 /// Maximum length of the text in a close frame, bytes (RFC 6455: 125 together with the code).
 const WORDS_BYTES_MAX: usize = 123;
 
@@ -98,6 +100,9 @@ impl fmt::Display for CloseReason {
             | CloseReason::BadAddress(why)
             | CloseReason::Damaged(why) => f.write_str(why),
             CloseReason::Deleted => f.write_str("the document was deleted"),
+            CloseReason::TooBig(what, bytes_max @ ..0x10_0000) => {
+                write!(f, "{what} is too big: at most {} KiB", bytes_max >> 10)
+            }
             CloseReason::TooBig(what, bytes_max) => {
                 write!(f, "{what} is too big: at most {} MiB", bytes_max >> 20)
             }

@@ -75,3 +75,12 @@ async fn edits_wait_for_room_on_the_disk_and_their_author_stays() {
         request(&stage.service, "GET", "/healthz", None).status == 200
     });
 }
+
+#[tokio::test]
+async fn a_stop_on_a_full_disk_says_that_edits_are_not_saved() {
+    let mut stage = Stage::ours();
+    let _ana = filled(&stage).await;
+    let (status, log) = stage.service.stop();
+    assert_eq!(status.code(), Some(1));
+    assert!(log.contains("stopped with edits that are not saved") && !log.contains("every open document"));
+}

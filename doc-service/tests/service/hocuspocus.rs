@@ -2,7 +2,7 @@
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
-use shared::limits::LONG_MESSAGE_BYTES_MIN;
+use shared::limits::STRANGER_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::lib0::write_byte_string;
 use shared::rt::net::TcpStream;
@@ -181,11 +181,19 @@ async fn a_stranger_sends_no_long_name_and_no_long_message() {
     let address = stage.address();
     let mut name = Vec::new();
     write_byte_string(&mut name, &[b'x'; 300]);
-    for (frame, code) in [(name, 4400), (vec![0; 2 * LONG_MESSAGE_BYTES_MIN], 4413)] {
+    for (frame, code) in [(name, 4400), (vec![0; 2 * STRANGER_BYTES_MAX], 4413)] {
         let socket = TcpStream::connect(&address).await.unwrap();
         let (mut socket, _) = client_async(format!("ws://{address}/hocuspocus"), socket).await.unwrap();
         socket.send(Frame::binary(frame)).await.unwrap();
         let Some(Ok(Frame::Close(Some(closed)))) = socket.next().await else { panic!("it is not closed") };
         assert_eq!(u16::from(closed.code), code, "{closed}");
     }
+}
+
+#[test]
+fn a_provider_brings_more_text_than_a_stranger_may_send() {
+    let (stage, text) = (stage(), "x".repeat(3 * STRANGER_BYTES_MAX));
+    let mut ana = open(&stage, &may("write"), &text);
+    ana.synced();
+    open(&stage, &may("read"), "").wait_text(&text);
 }

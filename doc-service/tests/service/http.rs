@@ -204,3 +204,47 @@ fn help_names_all_addresses_and_the_page_says_what_it_may_load() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() {
+    let stage = Stage::on(Cluster::ours(1, 0), &[]);
+    let ask = |line: &str| {
+        let (method, path) = line.split_once(' ').unwrap();
+        request(&stage.service, method, path, None)
+    };
+    request(&stage.service, "POST", "/documents", Some(json!({ "kind": "sheet", "id": "budget" })));
+    for (line, words) in [
+        ("GET /documents?limt=1", "limt"),
+        ("GET /documents?limit=1&limit=2", "duplicate"),
+        ("POST /documents?kind=text", "takes no parameters"),
+        ("GET /documents/budget?fromat=csv", "fromat"),
+        ("GET /documents/budget?format=xlsx&sheet=Sheet1", "csv and tsv"),
+        ("GET /documents/budget?sheet=Sheet1", "csv and tsv"),
+        ("PATCH /documents/budget?title=New", "title"),
+        ("DELETE /documents/budget?link=1", "link"),
+        ("POST /files?name=Budget", "name"),
+        ("POST /files?preview=perhaps", "perhaps"),
+        ("POST /files?encoding=klingon", "klingon"),
+        ("POST /files?decimal=x", "decimal"),
+        ("POST /files?separator=ab", "separator"),
+        ("POST /files?locale=German", "de_DE"),
+        ("GET /access?id=budget", "id"),
+        ("GET /links/budget?role=read", "role"),
+        ("POST /links/budget?role=read", "role"),
+        ("GET /healthz?verbose", "verbose"),
+        ("GET /metrics?name=rooms", "name"),
+        ("GET /help?x=1", "x"),
+        ("GET /ws/notes?saved=yes", "yes"),
+        ("GET /sheets/budget?saved=1", "saved"),
+    ] {
+        let answer = ask(line);
+        assert!(answer.status == 400 && answer.error().contains(words), "{line}: {answer:?}");
+    }
+    for line in
+        ["GET /d/budget?utm_source=mail&fbclid=1", "GET /?ref=chat", "GET /documents/budget?", "GET /help?"]
+    {
+        assert_eq!(ask(line).status, 200, "{line}");
+    }
+    let closed = Ws::connect(&stage.address(), "notes?tokn=1").await.wait_closed().await;
+    assert!(closed.code == 4404 && closed.reason.contains("tokn"), "{closed:?}");
+}

@@ -21,6 +21,8 @@
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
 //! - `roots`: data beside the text or the sheets of a document.
+//! - `neighbours`: strangers and guests do not take the places of others.
+//! - `health`: settings and faults of servers with which nothing is saved.
 //! - `two_services`, `lease`, `race`: two services with the same document.
 //! - `encrypted`: HTTPS and `rediss://`.
 //! - `support`: shared helpers.
@@ -36,6 +38,7 @@ mod disk;
 mod encrypted;
 mod files;
 mod foreign;
+mod health;
 mod histories;
 mod hocuspocus;
 mod honest;
@@ -43,6 +46,7 @@ mod hostile;
 mod http;
 mod lease;
 mod moving;
+mod neighbours;
 mod processes;
 mod programs;
 mod race;

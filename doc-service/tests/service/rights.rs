@@ -267,7 +267,7 @@ async fn rights_hold_for_a_sheet_in_a_browser_too() {
     let link = ask("POST", "/links/budget", Some(json!({ "role": "write", "name": "Ben" }))).json();
     let link_path = format!("/links/budget?link={}", link["id"].as_str().unwrap());
     let mut ana = Browser::open(&address, &format!("budget?token={admin}"), "Ana").await;
-    let mut ben = Browser::open(&address, &by_link(&link), "The boss").await;
+    let mut ben = Browser::open(&address, &by_link(&link).replace("saved=1&", ""), "The boss").await;
     ben.types("A1", "1").await;
     ana.sees("A1", "1").await;
     ana.wait("Ana sees Ben", |ana| {

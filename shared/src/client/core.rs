@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 
 use super::address::Address;
 use super::backoff::Backoff;
+use super::capabilities::KnownCapabilities;
 use super::command::{Command, Route};
 use super::config::ClientConfig;
 use super::connection::{Failure, Request};
@@ -30,6 +31,7 @@ pub(crate) struct Core {
     pub(crate) config: Arc<ClientConfig>,
     pub(crate) topology: Topology,
     pub(crate) nodes: Nodes,
+    pub(crate) capabilities: KnownCapabilities,
     rng: Mutex<Rng>,
     refresh_wanted: Arc<Notify>,
 }
@@ -73,6 +75,17 @@ impl LaneChoice for FixedLane {
 
     fn choose(&self, _: &Address) -> (Lane, ()) {
         (self.0, ())
+    }
+}
+
+/// Always chooses this lane, and notes the node that an attempt used.
+pub(crate) struct NotedLane(pub(crate) Lane);
+
+impl LaneChoice for NotedLane {
+    type Guard = Address;
+
+    fn choose(&self, node: &Address) -> (Lane, Address) {
+        (self.0, node.clone())
     }
 }
 
@@ -159,6 +172,7 @@ impl Core {
         let core = Arc::new(Core {
             topology: Topology::new(first, Arc::clone(&refresh_wanted)),
             nodes: Nodes::new(Arc::clone(&config), Arc::clone(&refresh_wanted)),
+            capabilities: KnownCapabilities::default(),
             rng: Mutex::new(Rng::from_system()),
             refresh_wanted: Arc::clone(&refresh_wanted),
             config,
@@ -178,10 +192,19 @@ impl Core {
         payload: &Payload,
         lanes: &E,
     ) -> Result<Delivered<E::Guard>, ClientError> {
+        self.deliver_until(payload, lanes, Instant::now() + self.config.call_deadline + payload.blocks).await
+    }
+
+    /// Delivers a payload like [`Core::deliver`], with a deadline of its own.
+    pub(crate) async fn deliver_until<E: LaneChoice>(
+        &self,
+        payload: &Payload,
+        lanes: &E,
+        deadline: Instant,
+    ) -> Result<Delivered<E::Guard>, ClientError> {
         if payload.route == Route::Cross {
             return Err(ClientError::CrossSlot);
         }
-        let deadline = Instant::now() + self.config.call_deadline + payload.blocks;
         let mut backoff = Backoff::new(self.config.backoff_min, self.config.backoff_max);
         let mut ask: Option<Address> = None;
         let mut redirections = 0;

@@ -29,6 +29,25 @@ pub enum ClientError {
     /// No node of the cluster can be reached.
     #[error("no node can be reached: {0}")]
     Unreachable(String),
+    /// A primary may lose what it confirms, so nothing is written.
+    #[error("{address} has {setting}")]
+    Unsafe {
+        /// The primary.
+        address: Address,
+        /// Its setting.
+        setting: UnsafeSetting,
+    },
+    /// A primary takes no writes because its disk is full or broken.
+    #[error("{0} cannot write to its disk")]
+    Disk(Address),
+    /// A primary has taken a write, but it is not known to be *saved*.
+    #[error("{address} does not save: {why}")]
+    NotSaved {
+        /// The primary.
+        address: Address,
+        /// The reason, in words.
+        why: String,
+    },
     /// The keys of one command or transaction lie in different slots.
     #[error("CROSSSLOT Keys in request don't hash to the same slot")]
     CrossSlot,
@@ -67,6 +86,21 @@ pub enum ClientError {
     },
 }
 
+/// A setting with which a primary may lose what it has confirmed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum UnsafeSetting {
+    /// It evicts keys. The `volatile-*` policies count too: the mark of a deleted document has a time to
+    /// live, and without it the next client brings the document back.
+    #[error("maxmemory-policy {0}, which evicts keys: set it to noeviction")]
+    Eviction(String),
+    /// Redis or Valkey never syncs its log.
+    #[error("appendfsync no, so it never confirms its disk: set it to everysec or always")]
+    NoFsync,
+    /// Its user may not send `INFO`.
+    #[error("no INFO for this user, so its settings are not known: allow +info")]
+    Hidden,
+}
+
 impl ClientError {
     /// Returns true if the command may have had an effect.
     pub fn may_have_happened(&self) -> bool {
@@ -74,6 +108,11 @@ impl ClientError {
             self,
             ClientError::Unknown(_) | ClientError::UnexpectedReply { .. } | ClientError::Protocol(_)
         )
+    }
+
+    /// Returns true if the server refused a write because its `maxmemory` is reached.
+    pub fn is_out_of_memory(&self) -> bool {
+        matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "OOM")
     }
 
     pub(crate) fn unexpected(command: &str, answer: &crate::resp::Value) -> ClientError {

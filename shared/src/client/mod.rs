@@ -25,7 +25,8 @@
 //! - `nodes`, `connection`: links to nodes, and the pipelines on them.
 //! - [`subscription`]: subscriptions to channels.
 //! - [`fan_out`]: commands for every primary.
-//! - [`capabilities`]: capabilities of the servers.
+//! - [`capabilities`]: capabilities and settings of the primaries. `info`: replies to `INFO`.
+//! - `meaning`: the meaning of *saved* on them.
 //! - `watch`: transactions that depend on values that were read before.
 //! - [`document`]: the client for one document: open, publish, *saved*.
 //! - [`catalog`]: the list of documents.
@@ -44,6 +45,8 @@ pub mod encryption;
 pub mod error;
 pub mod fan_out;
 mod handle;
+mod info;
+mod meaning;
 mod nodes;
 pub mod redirect;
 pub mod slot_map;
@@ -52,7 +55,6 @@ mod topology;
 mod watch;
 
 pub use address::Address;
-pub use capabilities::Capabilities;
 #[cfg(feature = "document")]
 pub use catalog::Catalog;
 pub use command::Command;
@@ -60,6 +62,7 @@ pub use config::ClientConfig;
 pub use encryption::Encryption;
 pub use error::ClientError;
 pub use handle::Client;
+pub use meaning::SavedMeaning;
 pub use slot_map::{Shard, SlotMap};
 pub use subscription::{Event, Subscription};
 pub use watch::Watched;

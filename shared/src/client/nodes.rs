@@ -24,6 +24,8 @@ pub(crate) enum Lane {
     Publish(u8),
     /// Watched transactions. A watch belongs to its connection.
     Watch(u8),
+    /// Writes that prove that edits can be saved. Their barrier delays no edit.
+    Proof,
 }
 
 /// Links to nodes, made when they are first needed.

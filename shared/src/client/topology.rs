@@ -10,8 +10,10 @@ use super::command::Command;
 use super::connection::{Failure, Request};
 use super::core::Core;
 use super::error::ClientError;
+use super::info::Info;
 use super::nodes::Lane;
 use super::slot_map::SlotMap;
+use crate::limits::CLUSTER_NODES_MAX;
 use crate::resp::Value;
 use crate::rt::time::{Duration, Instant, sleep, timeout};
 use crate::slot::Slot;
@@ -91,7 +93,8 @@ pub(crate) async fn keep_fresh(core: Weak<Core>, refresh_wanted: Arc<Notify>, in
 }
 
 /// Asks one node after the other for the slot map. It begins with the nodes of the known map, from a random
-/// one on. The seeds follow.
+/// one on. The seeds follow. Without cluster mode, a replica is no answer, but the primary that it names is
+/// asked too. So the client follows a failover.
 pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     let known = core.topology.map();
     let mut nodes: Vec<Address> = known
@@ -104,15 +107,20 @@ pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     nodes.rotate_left(first);
     nodes.extend(core.config.seeds.iter().cloned());
     let mut last = ClientError::NoSeeds;
-    for (index, node) in nodes.iter().enumerate() {
-        if nodes[..index].contains(node) {
+    for index in 0..2 * CLUSTER_NODES_MAX {
+        let Some(node) = nodes.get(index).cloned() else { break };
+        if nodes[..index].contains(&node) {
             continue;
         }
-        match ask(core, node).await {
-            Ok(map) => {
+        match ask(core, &node).await {
+            Ok(Answer::Map(map)) => {
                 core.nodes.retain(&map);
                 core.topology.replace(map);
                 return Ok(());
+            }
+            Ok(Answer::ReplicaOf(primary)) => {
+                last = ClientError::Unreachable(format!("{node} is a replica of {primary}"));
+                nodes.push(primary);
             }
             Err(error) => last = error,
         }
@@ -120,17 +128,24 @@ pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     Err(last)
 }
 
-async fn ask(core: &Core, node: &Address) -> Result<SlotMap, ClientError> {
+/// The answer of a node to the question for the slot map.
+enum Answer {
+    Map(SlotMap),
+    /// The node has no cluster mode, and follows this primary.
+    ReplicaOf(Address),
+}
+
+async fn ask(core: &Core, node: &Address) -> Result<Answer, ClientError> {
     let (mut map, encrypted) = (None, core.config.encryption.is_some());
     for (question, read) in QUESTIONS {
-        match ask_for(core, node, question).await? {
+        match ask_for(core, node, Command::new("CLUSTER").arg(question)).await? {
             // A standalone server says that it has no cluster. A server older than Redis Cluster does not
             // know the command.
             Value::Error(error) if error.detail().contains("cluster support disabled") => {
-                return Ok(SlotMap::stand_alone(node.clone()));
+                return ask_role(core, node).await;
             }
             Value::Error(error) if error.detail().to_ascii_lowercase().starts_with("unknown command") => {
-                return Ok(SlotMap::stand_alone(node.clone()));
+                return ask_role(core, node).await;
             }
             // Servers before Redis 7 do not know `SHARDS`.
             Value::Error(error) if error.code() == "ERR" && question == "SHARDS" => {}
@@ -145,7 +160,17 @@ async fn ask(core: &Core, node: &Address) -> Result<SlotMap, ClientError> {
         }
     }
     map.filter(|map| !map.shards().is_empty())
+        .map(Answer::Map)
         .ok_or_else(|| ClientError::Unreachable(format!("{node} knows no owner of any slot")))
+}
+
+/// Asks a standalone server whether it is the primary.
+async fn ask_role(core: &Core, node: &Address) -> Result<Answer, ClientError> {
+    let info = ask_for(core, node, Command::new("INFO").arg("replication")).await?;
+    Ok(match Info::of(&info).and_then(Info::primary) {
+        Some(primary) => Answer::ReplicaOf(primary),
+        None => Answer::Map(SlotMap::stand_alone(node.clone())),
+    })
 }
 
 type ReadMap = fn(&Value, &Address, bool) -> Option<SlotMap>;
@@ -156,8 +181,7 @@ const QUESTIONS: [(&str, ReadMap); 2] = [
     ("SLOTS", |answer, asked, _| SlotMap::from_cluster_slots(answer, asked)),
 ];
 
-async fn ask_for(core: &Core, node: &Address, question: &str) -> Result<Value, ClientError> {
-    let command = Command::new("CLUSTER").arg(question);
+async fn ask_for(core: &Core, node: &Address, command: Command) -> Result<Value, ClientError> {
     let timeout = core.config.connect_deadline;
     let request = Request { bytes: command.to_request(), replies: 1, timeout, only_on: None };
     let link = core.nodes.link(node, Lane::Calls);

@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 use super::address::Address;
 use super::command::{Command, Route};
 use super::connection::Failure;
-use super::core::{Core, LaneChoice, Payload};
+use super::core::{Core, NotedLane, Payload};
 use super::error::ClientError;
 use super::handle::Client;
 use super::nodes::Lane;
@@ -41,17 +41,6 @@ pub enum Watched {
     NotWanted,
 }
 
-/// Chooses the lane of a watched transaction. Records the node that an attempt used.
-struct WatchLane(Lane);
-
-impl LaneChoice for WatchLane {
-    type Guard = Address;
-
-    fn choose(&self, node: &Address) -> (Lane, Address) {
-        (self.0, node.clone())
-    }
-}
-
 impl Client {
     /// Watches keys of one slot, executes `reads`, and gives their replies to `decide`. If no watched key has
     /// changed, executes the commands that `decide` returns, in one transaction.
@@ -77,7 +66,7 @@ impl Client {
         // it.
         let series = [vec![Command::new("UNWATCH"), watch], reads].concat();
         let read =
-            self.core().deliver(&Payload::series(Route::Slot(slot), &series), &WatchLane(lane)).await?;
+            self.core().deliver(&Payload::series(Route::Slot(slot), &series), &NotedLane(lane)).await?;
         let Some(commands) = decide(read.values.get(2..).unwrap_or_default()) else {
             return Ok(Watched::NotWanted);
         };

@@ -208,6 +208,9 @@ pub const FILE_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Most spreadsheet files that the document service has in memory at the same time. Others wait.
 pub const FILES_HELD_MAX: usize = 16;
 
+/// Most of those that come from one person.
+pub const PERSON_FILES_HELD_MAX: usize = 4;
+
 /// Most bytes to which a spreadsheet file unpacks.
 pub const FILE_UNPACKED_BYTES_MAX: u64 = 512 * 1024 * 1024;
 

@@ -26,6 +26,12 @@ pub fn ours(name: &str) -> PathBuf {
     path
 }
 
+/// The server that stands in for redis-server and for clusters of our nodes, if `RUSTIDOCS_OTHER_SERVER`
+/// names one. `cargo xtask test --all` runs tests of the service on Valkey and on a new Redis in this way.
+pub fn other_server() -> Option<PathBuf> {
+    std::env::var_os("RUSTIDOCS_OTHER_SERVER").map(PathBuf::from)
+}
+
 /// The path of an installed program, such as `redis-server`.
 pub fn installed(name: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();

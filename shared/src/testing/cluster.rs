@@ -3,8 +3,8 @@
 use super::certificates::Certificates;
 use super::folder::TempFolder;
 use super::node::{Node, Program, TLS_PORT};
-use super::wait;
 use super::wire::Wire;
+use super::{binary, wait};
 use crate::limits::SLOTS;
 
 /// Options of every node. The short node timeout keeps tests of failures short.
@@ -25,9 +25,11 @@ impl Cluster {
         Cluster::with_options(Program::Redis, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
-    /// Starts a cluster of our nodes, and waits until it is ready.
+    /// Starts a cluster of our nodes, or of the [other server](binary::other_server), and waits until it is
+    /// ready.
     pub fn ours(primaries: usize, replicas_each: usize) -> Cluster {
-        Cluster::with_options(Program::Ours, primaries, replicas_each, &["--appendonly", "yes"])
+        let program = if binary::other_server().is_some() { Program::Redis } else { Program::Ours };
+        Cluster::with_options(program, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
     /// Starts a cluster whose nodes get these further options, `--NAME VALUE`.

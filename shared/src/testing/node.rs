@@ -88,7 +88,7 @@ impl Node {
 
     fn spawn(&mut self) {
         let program = match self.program {
-            Program::Redis => binary::installed("redis-server"),
+            Program::Redis => binary::other_server().unwrap_or_else(|| binary::installed("redis-server")),
             Program::Ours => binary::ours(binary::NODE),
         };
         let mut args = vec![

@@ -3,6 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
 
 use super::process::Process;
 use super::{binary, ports};
@@ -53,7 +54,7 @@ impl Service {
         let mut args = vec!["--listen".to_owned(), self.address()];
         args.extend(self.documents.iter().cloned());
         args.extend(self.options.iter().cloned());
-        let mut process = Process::spawn(&binary::ours(binary::SERVER), &args, &self.log);
+        let mut process = Process::spawn_without_sigxfsz(&binary::ours(binary::SERVER), &args, &self.log);
         process.wait_ready(|| self.get("/healthz").is_some_and(|answer| answer.starts_with("HTTP/1.1 200")));
         self.process = Some(process);
     }
@@ -68,6 +69,12 @@ impl Service {
         if let Some(mut process) = self.process.take() {
             process.terminate();
         }
+    }
+
+    /// Ends the service with SIGTERM. Returns its exit status and its log.
+    pub fn stop(&mut self) -> (ExitStatus, String) {
+        let mut process = self.process.take().expect("a running service");
+        (process.terminate(), process.log())
     }
 
     /// The process, while the service runs.

@@ -27,7 +27,6 @@ fn our_cluster_is_a_cluster_to_the_client() {
         let set = |n: usize| client.call(Command::new("SET").key(format!("k{n}")).int(n as i64));
         assert!(join_all((0..500).map(set)).await.into_iter().all(|answer| answer.unwrap().is_ok()));
         assert_eq!(client.dbsize().await.unwrap(), 500);
-        assert!(client.capabilities().await.unwrap().waitaof);
         assert_eq!(
             client.saved_meaning().await.unwrap().to_string(),
             "on the disk of its primary; not every shard has a replica"

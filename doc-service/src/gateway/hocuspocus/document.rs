@@ -19,7 +19,7 @@ use crate::auth::quota::QuotaPermit;
 use crate::directory::Membership;
 use crate::gateway::connection::{Connection, Output};
 use crate::gateway::incoming::Incoming;
-use crate::gateway::socket::{Stop, access, carry_out, in_pieces, tell_changes};
+use crate::gateway::socket::{self, Stop, access, carry_out, in_pieces, tell_changes};
 use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
 use crate::room::request::NOTHING;
 use crate::room::{Edit, Question, Request};
@@ -60,6 +60,8 @@ pub(super) struct Document {
     pub(super) sent: u64,
     /// Number of those that the provider no longer counts. With each step 1, it begins to count anew.
     pub(super) uncounted: Arc<AtomicU64>,
+    /// It is dropped when the token is checked, or when the client has heard why it is refused.
+    pub(super) checking: Option<oneshot::Sender<()>>,
 }
 
 /// The right of the client, and its place in the room of the document.
@@ -95,7 +97,11 @@ impl Document {
             let paused = sleep(pause);
             let mut joining = pin!(async {
                 paused.await;
-                let (standing, permit) = enter(service, &self.key, &token).await?;
+                let entered = enter(service, &self.incoming, &self.key, &token).await;
+                if !entered.as_ref().is_err_and(CloseReason::is_final) {
+                    self.checking = None;
+                }
+                let (standing, permit) = entered?;
                 let outbox = Outbox::to(received);
                 let member = service.directory.join(standing.document(), outbox.clone(), true).await?;
                 Ok((standing, permit, member, outbox))
@@ -126,7 +132,6 @@ impl Document {
     /// Relays until the client leaves, or must leave for the returned reason.
     async fn relay(&mut self, joined: Joined) -> Option<CloseReason> {
         let (mut standing, mut permit, member, outbox) = joined;
-        self.incoming.refuse_long(false);
         self.service.metrics.clients.up();
         self.service.metrics.clients_total.add(1);
         if !self.is_syncing {
@@ -155,7 +160,7 @@ impl Document {
                 },
             };
             // The client stays in the room, so it misses nothing.
-            match enter(&self.service, &self.key, &token).await {
+            match enter(&self.service, &self.incoming, &self.key, &token).await {
                 Ok(renewed) => (standing, permit) = renewed,
                 Err(reason) => break Some(reason),
             }
@@ -223,12 +228,16 @@ impl Document {
 }
 
 /// Checks a token for the document that the key names.
-async fn enter(service: &Service, key: &str, token: &str) -> Result<(Standing, QuotaPermit), CloseReason> {
+async fn enter(
+    service: &Service,
+    incoming: &Incoming,
+    key: &str,
+    token: &str,
+) -> Result<(Standing, QuotaPermit), CloseReason> {
     let name = key.split('\0').next().unwrap_or_default();
     let id = name.parse().map_err(|bad: BadDocumentId| CloseReason::BadAddress(bad.to_string()))?;
-    let grant = service.auth.enter(Some(token))?;
-    let permit = service.auth.quotas.take(&grant, None)?;
-    let standing = Standing::begin(Arc::clone(&service.auth), grant, id).await?;
+    let standing = socket::enter(service, incoming, Some(token), id).await?;
+    let permit = service.auth.quotas.take(standing.grant(), None)?;
     Ok((standing, permit))
 }
 

@@ -16,7 +16,7 @@ use axum::extract::ws::{Message, WebSocket};
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use shared::limits::{DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX};
+use shared::limits::{DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STRANGER_DOCUMENTS_MAX};
 use shared::rt::task;
 use shared::rt::time::{Instant, MissedTickBehavior, interval, sleep};
 use tokio::sync::{mpsc, oneshot};
@@ -57,9 +57,14 @@ pub async fn serve(socket: WebSocket, incoming: Arc<Incoming>, service: Arc<Serv
         reason = write(&metrics, frames, &mut sink) => reason,
         reason = client.read(&mut stream) => reason,
     };
+    const CLOSED: &str = "a client with HocuspocusProvider was closed";
+    match &reason {
+        Some(reason) if client.incoming.is_stranger() => client.service.stranger_log.write(CLOSED, reason),
+        Some(reason) => tracing::info!(code = reason.code(), %reason, "{CLOSED}"),
+        None => {}
+    }
     drop(client);
     if let Some(reason) = reason {
-        tracing::info!(code = reason.code(), %reason, "a client with HocuspocusProvider was closed");
         hang_up(sink, stream, came_at, &reason).await;
     }
 }
@@ -94,7 +99,6 @@ impl Client {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Holds the last long frame until the next read has begun, as for a client of y-websocket.
         let mut _long_frame = Bytes::new();
-        self.incoming.refuse_long(true);
         self.incoming.handled();
         loop {
             let frame = tokio::select! {
@@ -170,19 +174,21 @@ impl Client {
             // The task sends nothing, and drops the sender.
             let _ = handled.await;
         } else if let Some(token) = message::token(&message) {
-            self.open(key, token.to_owned())?;
+            self.open(key, token.to_owned()).await?;
         }
         Ok(())
     }
 
-    fn open(&mut self, key: &str, token: String) -> Result<(), CloseReason> {
+    async fn open(&mut self, key: &str, token: String) -> Result<(), CloseReason> {
         let (to_document, from_client) = mpsc::channel(1);
         // A provider sends no step 1 if it only shows another token, after the first was refused or has
         // ended.
         let is_syncing = self.documents.insert(key.to_owned(), to_document).is_none();
-        if self.documents.len() > SOCKET_DOCUMENTS_MAX {
+        let is_stranger = self.incoming.is_stranger();
+        if self.documents.len() > if is_stranger { STRANGER_DOCUMENTS_MAX } else { SOCKET_DOCUMENTS_MAX } {
             return Err(CloseReason::Full("documents on one connection"));
         }
+        let (checking, checked) = oneshot::channel();
         let document = Document {
             service: Arc::clone(&self.service),
             incoming: Arc::clone(&self.incoming),
@@ -193,8 +199,13 @@ impl Client {
             is_syncing,
             sent: 0,
             uncounted: Arc::default(),
+            checking: Some(checking),
         };
         task::spawn(document.serve(token));
+        if is_stranger {
+            // What follows the token may be more than a stranger may send.
+            let _ = checked.await;
+        }
         Ok(())
     }
 }

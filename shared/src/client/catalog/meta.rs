@@ -31,6 +31,10 @@ pub struct Meta {
     pub schema: u64,
 }
 
+/// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
+/// full memory can add no field.
+pub(super) const LAST_FIELD: &str = "schema";
+
 /// Result of reading the hash.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
@@ -86,6 +90,9 @@ impl Found {
         let fields = answer.into_pairs().unwrap_or_default();
         if fields.is_empty() {
             return Found::Nothing;
+        }
+        if matches!(&fields[..], [(name, _)] if name.as_str() == Some(LAST_FIELD)) {
+            return Found::Deleted;
         }
         let mut meta = Meta { created: 0, modified: 0, ..Meta::of_unknown(id, 0) };
         for (name, value) in &fields {

@@ -7,10 +7,12 @@
 use super::{Client, ClientError, Command};
 use crate::document::Kind;
 use crate::names::{DocumentId, workspace_key};
+use crate::resp::Value;
 use crate::rt::time::{Duration, now_ms};
 
 pub mod meta;
 
+use meta::LAST_FIELD;
 pub use meta::{Found, Meta, SCHEMA};
 
 /// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
@@ -43,11 +45,12 @@ impl Catalog {
         let meta =
             Meta { id: id.clone(), kind, title, workspace, created: now, modified: now, schema: SCHEMA };
         let key = id.meta_key();
+        self.client.check_settings(&key).await?;
         let mut commands = meta.set_missing();
         commands.push(Command::new("HDEL").key(&key).arg("deleted"));
         commands.push(Command::new("PERSIST").key(&key));
         let replies = self.client.transaction(&key, commands).await?;
-        if replies.first().and_then(crate::resp::Value::as_int) != Some(1) {
+        if replies.first().and_then(Value::as_int) != Some(1) {
             return Ok(None);
         }
         self.list_as(id, &meta.workspace, meta.created).await?;
@@ -84,22 +87,40 @@ impl Catalog {
 
     /// Gives a document a new title.
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
+        self.client.check_settings(&id.meta_key()).await?;
         let rename = Command::new("HSET").key(id.meta_key()).arg("title").arg(title).idempotent();
         self.client.call(rename).await.map(drop)
     }
 
     /// Deletes a document, and remembers this for a while. So clients that still have the document open do
-    /// not bring it back. Nobody is notified.
+    /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
     pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
-        let keys =
-            [id.snapshot_key(), id.state_key(), id.log_key(), id.lease_key(), id.links_key(), id.meta_key()];
-        let delete = keys.iter().fold(Command::new("DEL"), |command, key| command.key(key));
-        let bury = Command::new("HSET").key(id.meta_key()).arg("deleted").arg(now_ms().to_string());
-        let until = TOMBSTONE.as_millis().to_string();
-        let forget = Command::new("PEXPIRE").key(id.meta_key()).arg(until);
-        self.client.transaction(id.meta_key(), vec![delete, bury, forget]).await?;
+        let content = [id.snapshot_key(), id.state_key(), id.log_key(), id.lease_key(), id.links_key()];
+        let delete = content.iter().fold(Command::new("DEL"), |command, key| command.key(key));
+        let meta = id.meta_key();
+        let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
+        let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
+        match self.client.transaction(&meta, vec![delete.clone().key(&meta), bury, forget.clone()]).await {
+            // Such a server takes only commands that add nothing, and Redis 7.0 takes no transaction.
+            Err(error) if error.is_out_of_memory() => {
+                self.client.call(delete.idempotent()).await?;
+                self.strip(&meta).await?;
+                self.client.call(forget.idempotent()).await?;
+            }
+            deleted => _ = deleted?,
+        }
         let unlist = Command::new("ZREM").key(workspace_key(workspace)).arg(id.as_str()).idempotent();
         self.client.call(unlist).await.map(drop)
+    }
+
+    /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].
+    async fn strip(&self, meta: &str) -> Result<(), ClientError> {
+        let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
+        let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
+        let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
+        // `HDEL` needs a field, also if no other is left.
+        let remove = others.fold(Command::new("HDEL").key(meta).arg("title"), Command::arg);
+        self.client.call(remove.idempotent()).await.map(drop)
     }
 
     /// Adds a document to the list of its workspace, or updates its time there.

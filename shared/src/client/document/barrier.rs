@@ -7,6 +7,8 @@
 //! A server answers only for the writes of the same connection, so the barrier uses the connection that
 //! carried the edits. If that connection is lost, the primary may have restarted, and nobody knows whether it
 //! has the edits. So they are published again. This changes nothing where they had arrived.
+//!
+//! While a primary has an [unsafe setting](crate::client::error::UnsafeSetting), no barrier succeeds.
 
 use std::sync::{Arc, Weak};
 
@@ -16,15 +18,17 @@ use tokio::sync::Notify;
 use super::publisher::Publishers;
 use super::segment::{Segments, UnsavedEdit};
 use crate::client::address::Address;
-use crate::client::command::Command;
-use crate::client::connection::{Failure, Request};
-use crate::client::core::Core;
+use crate::client::command::{Command, Route};
+use crate::client::connection::Failure;
+use crate::client::core::{Core, Payload};
+use crate::client::error::ClientError;
+use crate::client::info::Info;
 use crate::client::nodes::Lane;
 use crate::client::topology;
 use crate::limits::BARRIER_INTERVAL_MS;
 use crate::resp::Value;
 use crate::rt::task;
-use crate::rt::time::{Duration, Instant, sleep_until};
+use crate::rt::time::{Duration, Instant, sleep, sleep_until};
 
 /// Longest time for which one `WAITAOF` blocks on the server. Then the barrier asks again.
 const WAIT: Duration = Duration::from_millis(500);
@@ -83,7 +87,7 @@ impl ShardPublisher {
             if !lost.is_empty() {
                 tracing::warn!(
                     primary = %self.primary, edits = lost.len(),
-                    "a connection was lost before its edits were saved: publishing them again"
+                    "edits are not known to be saved: publishing them again"
                 );
                 task::spawn(publish_again(Arc::downgrade(&publishers), lost));
             }
@@ -113,68 +117,78 @@ impl ShardPublisher {
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
-        let saved = self.barrier(publishers, Lane::Publish(Segments::lane(segment)), connection).await;
+        let saved =
+            wait(&publishers.core, &self.primary, Lane::Publish(Segments::lane(segment)), connection).await;
         let covered = |of: u64| of == connection && saved.is_ok();
         if let Err(why) = &saved {
             tracing::debug!(primary = %self.primary, why, "no barrier");
         }
+        publishers.note_saved(edits.iter().filter(|(of, _)| covered(*of)).count());
         edits.into_iter().filter(|(of, _)| !covered(*of)).map(|(_, edit)| edit).collect()
-    }
-
-    /// Waits until everything that this connection wrote is saved. Returns an error if this cannot be known.
-    async fn barrier(&self, publishers: &Publishers, lane: Lane, connection: u64) -> Result<(), String> {
-        let core = &publishers.core;
-        loop {
-            let capabilities = publishers.capabilities().await.map_err(|error| error.to_string())?;
-            let replicas = i64::from(self.has_replica(core).await?);
-            let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
-            let disk = i64::from(capabilities.waits_for_disk());
-            let command = if capabilities.waitaof {
-                Command::new("WAITAOF").int(disk).int(replicas).int(wait_ms)
-            } else {
-                Command::new("WAIT").int(replicas).int(wait_ms)
-            };
-            let timeout = core.config.reply_deadline + WAIT;
-            let request =
-                Request { bytes: command.to_request(), replies: 1, timeout, only_on: Some(connection) };
-            let link = core.nodes.link(&self.primary, lane);
-            let reply = link.send(request, Instant::now() + timeout).await;
-            let answer =
-                reply.map_err(|failure: Failure| failure.words())?.values.pop().unwrap_or(Value::Null);
-            let reached = match &answer {
-                Value::Error(error) => {
-                    publishers.forget_capabilities();
-                    return Err(error.to_string());
-                }
-                Value::Int(followers) => *followers >= replicas,
-                other => match other.elements() {
-                    Some([local, followers]) => {
-                        local.as_int() >= Some(disk) && followers.as_int() >= Some(replicas)
-                    }
-                    _ => return Err(format!("{} was answered by {answer}", command.name())),
-                },
-            };
-            if reached {
-                return Ok(());
-            }
-            core.topology.request_refresh();
-        }
     }
 }
 
-impl ShardPublisher {
-    /// Returns true if a replica must have the edits too. A failed replica is not in the slot map. Then only
-    /// the disk counts.
-    async fn has_replica(&self, core: &Core) -> Result<bool, String> {
-        if core.topology.map().is_patched() {
-            topology::refresh(core).await.map_err(|error| error.to_string())?;
+/// Waits until everything that this connection wrote is saved. Returns an error if this cannot be known.
+pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection: u64) -> Result<(), String> {
+    let words = |error: ClientError| error.to_string();
+    loop {
+        let capabilities = core.capabilities.of(core, primary).await.map_err(words)?;
+        core.capabilities.check(core).await.map_err(words)?;
+        let replicas = i64::from(has_replica(core, primary).await?);
+        let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
+        let disk = i64::from(capabilities.waits_for_disk());
+        let command = if capabilities.waitaof {
+            Command::new("WAITAOF").int(disk).int(replicas).int(wait_ms)
+        } else {
+            Command::new("WAIT").int(replicas).int(wait_ms)
+        };
+        // Somebody may change the policy at any time, and keys are evicted at once. So every barrier asks.
+        let commands = [command, Command::new("INFO").arg("memory")];
+        let mut request =
+            Payload::series(Route::Any, &commands).request(false, core.config.reply_deadline + WAIT);
+        request.only_on = Some(connection);
+        let deadline = Instant::now() + request.timeout;
+        let reply = core.nodes.link(primary, lane).send(request, deadline).await;
+        let values = reply.map_err(|failure: Failure| failure.words())?.values;
+        let [answer, memory] = &values[..] else { return Err("replies are missing".to_owned()) };
+        if Info::of(memory).is_none_or(|memory| memory.eviction().is_some()) {
+            core.capabilities.ask(core, primary).await.map_err(words)?;
+            return Err("it may evict keys".to_owned());
         }
-        // The answer of a primary does not count if the cluster has replaced it.
-        let map = core.topology.map();
-        let shard =
-            map.shard_at(&self.primary).ok_or_else(|| format!("{} is no primary any more", self.primary))?;
-        Ok(!shard.replicas.is_empty())
+        let reached = match answer {
+            Value::Error(error) => {
+                core.capabilities.forget(primary);
+                if error.code() == "NOPERM" {
+                    // This lasts, and the edits are published again after each attempt.
+                    sleep(WAIT).await;
+                }
+                return Err(error.to_string());
+            }
+            Value::Int(followers) => *followers >= replicas,
+            other => match other.elements() {
+                Some([local, followers]) => {
+                    local.as_int() >= Some(disk) && followers.as_int() >= Some(replicas)
+                }
+                _ => return Err(format!("{} was answered by {answer}", commands[0].name())),
+            },
+        };
+        if reached {
+            return Ok(());
+        }
+        core.topology.request_refresh();
     }
+}
+
+/// Returns true if a replica must have the edits too. A failed replica is not in the slot map. Then only the
+/// disk counts.
+async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
+    if core.topology.map().is_patched() {
+        topology::refresh(core).await.map_err(|error| error.to_string())?;
+    }
+    // The answer of a primary does not count if the cluster has replaced it.
+    let map = core.topology.map();
+    let shard = map.shard_at(primary).ok_or_else(|| format!("{primary} is no primary any more"))?;
+    Ok(!shard.replicas.is_empty())
 }
 
 impl EditInFlight {

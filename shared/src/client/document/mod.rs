@@ -24,12 +24,14 @@
 //! - [`log_id`], [`log`]: the log, and positions in it.
 //! - [`state`]: the binary form of `doc:{ID}:state`.
 //! - `publisher`, `barrier`, `segment`: publish edits, and find out when they are *saved*.
+//! - `proof`: a write that shows that edits can be saved now.
 //! - `unsaved`: counts the edits that are not saved yet.
 
 mod barrier;
 mod client;
 pub mod log;
 pub mod log_id;
+mod proof;
 pub(crate) mod publisher;
 mod segment;
 pub mod state;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::barrier::{EditInFlight, ShardPublisher};
@@ -13,10 +14,10 @@ use super::log_id::LogId;
 use super::segment::UnsavedEdit;
 use super::unsaved::Unsaved;
 use crate::client::address::Address;
-use crate::client::capabilities::Capabilities;
 use crate::client::command::{Command, Route};
 use crate::client::core::{Core, LaneChoice, Payload};
 use crate::client::error::ClientError;
+use crate::client::handle::Client;
 use crate::client::nodes::Lane;
 use crate::limits::{MESSAGE_BYTES_MAX, UNSAVED_BYTES_MAX};
 use crate::names::DocumentId;
@@ -32,7 +33,8 @@ const MESSAGE_HEADER_BYTES: usize = 12;
 pub(crate) struct Publishers {
     pub(super) core: Arc<Core>,
     shards: Mutex<BTreeMap<Address, Arc<ShardPublisher>>>,
-    capabilities: RwLock<Option<Capabilities>>,
+    /// Number of edits that are on their way, or were given up.
+    not_saved: AtomicUsize,
     room: Arc<Semaphore>,
 }
 
@@ -49,7 +51,7 @@ impl LaneChoice for Publishers {
 impl Publishers {
     pub(crate) fn new(core: Arc<Core>) -> Publishers {
         let room = Arc::new(Semaphore::new(UNSAVED_BYTES_MAX));
-        Publishers { core, shards: Mutex::new(BTreeMap::new()), capabilities: RwLock::new(None), room }
+        Publishers { core, shards: Mutex::new(BTreeMap::new()), not_saved: AtomicUsize::new(0), room }
     }
 
     /// Publishes an edit: one transaction with `XADD` to its log and `SPUBLISH` on its channel. Returns its
@@ -64,6 +66,7 @@ impl Publishers {
             let bytes_max = MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES;
             return Err(ClientError::TooLong { what: "an edit", bytes: update.len(), bytes_max });
         }
+        self.not_saved.fetch_add(1, Ordering::Relaxed);
         let number = unsaved.begin();
         let number_guard = NumberGuard { unsaved, number };
         let deadline = Instant::now() + self.core.config.call_deadline;
@@ -89,6 +92,10 @@ impl Publishers {
         self: &Arc<Self>,
         edit: UnsavedEdit,
     ) -> Result<LogId, (ClientError, UnsavedEdit)> {
+        // On a primary that evicts keys, every write may cost another document.
+        if let Err(error) = self.core.capabilities.check(&self.core).await {
+            return Err((error, edit));
+        }
         match self.core.deliver(&payload(&edit), &**self).await {
             Ok(delivered) => {
                 let id = log_id(&delivered.values);
@@ -104,20 +111,19 @@ impl Publishers {
         }
     }
 
-    /// Capabilities of the servers. They are asked only once.
-    pub(super) async fn capabilities(&self) -> Result<Capabilities, ClientError> {
-        let known = self.capabilities.read().clone();
-        if let Some(known) = known {
-            return Ok(known);
-        }
-        let probed = Capabilities::probe(&self.core).await?;
-        *self.capabilities.write() = Some(probed.clone());
-        Ok(probed)
+    /// Counts edits that a barrier has covered.
+    pub(super) fn note_saved(&self, edits: usize) {
+        self.not_saved.fetch_sub(edits, Ordering::Relaxed);
     }
+}
 
-    /// Forgets the capabilities after a change of the servers, so that they are asked again.
-    pub(super) fn forget_capabilities(&self) {
-        *self.capabilities.write() = None;
+impl Client {
+    /// Waits until no edit of any document is on its way to being *saved*. Returns the number of edits that
+    /// this client has given up since its start. Use it with a deadline.
+    pub async fn settled(&self) -> usize {
+        let publishers = self.publishers();
+        let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
+        publishers.not_saved.load(Ordering::Relaxed)
     }
 }
 

@@ -38,6 +38,24 @@ pub struct TextForm {
     pub decimal: char,
 }
 
+impl TextForm {
+    /// Checks a form that a person has named.
+    ///
+    /// # Errors
+    /// No file can be read in this form. The text gives the reason.
+    pub fn check(&self) -> Result<(), String> {
+        if Encoding::for_label_no_replacement(self.encoding.as_bytes()).is_none() {
+            Err(format!("there is no encoding {:?}", self.encoding))
+        } else if matches!(self.separator, '"' | '\r' | '\n') {
+            Err(format!("{:?} cannot be the separator", self.separator))
+        } else if !matches!(self.decimal, '.' | ',' | '\u{66b}') {
+            Err("the decimal sign is a point or a comma".to_owned())
+        } else {
+            Ok(())
+        }
+    }
+}
+
 /// The first rows of a text file as they would be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Preview {
