@@ -14,17 +14,12 @@ use shared::names::DocumentId;
 
 use super::documents::document_id;
 use super::files::publish;
-use super::{Caller, HttpError};
-use crate::auth::Role;
+use super::{Caller, HttpError, NoQuery};
+use crate::auth::{Grant, Role};
 use crate::catalog::CatalogError;
 use crate::export::ExportError;
 use crate::save::load::EncodedDocument;
 use crate::service::Service;
-
-/// Query of `GET /roots/{ID}`.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct List {}
 
 /// Query of `DELETE /roots/{ID}`.
 #[derive(Debug, Deserialize)]
@@ -43,11 +38,11 @@ pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
     id: Result<Path<String>, PathRejection>,
-    query: Result<Query<List>, QueryRejection>,
+    _: NoQuery,
 ) -> Result<Json<OtherRoots>, HttpError> {
-    let (id, Query(List {})) = (document_id(id)?, query?);
+    let id = document_id(id)?;
     service.auth.allow(&grant, &id, Role::Read).await?;
-    Ok(Json(read(&service, &id, other_roots::list).await?))
+    Ok(Json(read(&service, &grant, &id, other_roots::list).await?))
 }
 
 /// Empties all other roots, or one. Returns 204 when that edit is saved.
@@ -69,7 +64,7 @@ pub async fn remove(
         let may = is_named || other_roots::list(kind, document)?.has_own_content;
         Ok((may, other_roots::removal(kind, document, name.as_deref())?))
     };
-    let (may, updates) = read(&service, &id, plan).await?;
+    let (may, updates) = read(&service, &grant, &id, plan).await?;
     if is_named && updates.is_empty() {
         return Err(HttpError::not_found("no root with this name is listed"));
     }
@@ -86,10 +81,11 @@ pub async fn remove(
 /// Makes something of the bytes of the current document, when it is its turn.
 async fn read<T: Send + 'static>(
     service: &Service,
+    grant: &Grant,
     id: &DocumentId,
     make: impl FnOnce(Kind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
 ) -> Result<T, CatalogError> {
-    let turn = service.turn().await?;
+    let turn = service.turn(grant).await?;
     let make = move |document: EncodedDocument| {
         let _turn = turn;
         make(document.kind, &document.update).map_err(|_| ExportError::Damaged)
