@@ -37,12 +37,13 @@ const LOOK_MS: u64 = 100;
 /// one.
 pub async fn run(arguments: Arguments) -> Result<(), String> {
     let mut survey = Survey::of(&arguments).await?;
+    let mut added = Vec::new();
     for new in &arguments.added {
-        survey.meet(new).await?;
+        added.push(survey.meet(new).await?);
     }
     if !arguments.added.is_empty() {
         let until = Instant::now() + Duration::from_millis(JOIN_MS);
-        while !(survey.knows(&arguments.added) && survey.is_known_to_all().await) {
+        while !(survey.knows(&added) && survey.is_known_to_all().await) {
             if Instant::now() >= until {
                 return Err("not all nodes have come to know the new ones in time".into());
             }

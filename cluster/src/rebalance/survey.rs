@@ -56,20 +56,21 @@ impl Survey {
         Ok(Survey { arguments: arguments.clone(), primaries })
     }
 
-    /// Makes a node join the cluster.
+    /// Makes a node join the cluster. Returns its id.
     ///
     /// # Errors
-    /// The asked node refuses, or cannot be reached.
-    pub async fn meet(&self, (host, port): &(String, u16)) -> Result<(), String> {
+    /// One of both nodes refuses, or cannot be reached.
+    pub async fn meet(&self, new: &(String, u16)) -> Result<NodeId, String> {
+        let id = ask(&self.arguments, new, &["CLUSTER", "MYID"]).await?;
+        let id = id.as_str().and_then(|id| id.parse().ok()).ok_or("what CLUSTER MYID answers is no id")?;
+        let (host, port) = new;
         let words = ["CLUSTER", "MEET", host, &port.to_string()];
-        ask(&self.arguments, &self.arguments.node, &words).await.map(drop)
+        ask(&self.arguments, &self.arguments.node, &words).await.map(|_| id)
     }
 
     /// Returns true if all these nodes are primaries of the cluster.
-    pub fn knows(&self, nodes: &[(String, u16)]) -> bool {
-        nodes
-            .iter()
-            .all(|new| self.primaries.iter().any(|primary| primary.address.1 == new.1 && primary.reachable))
+    pub fn knows(&self, nodes: &[NodeId]) -> bool {
+        nodes.iter().all(|new| self.primaries.iter().any(|primary| primary.id == *new && primary.reachable))
     }
 
     /// Returns true if each primary knows all others. Otherwise it would send them no slots.
