@@ -27,7 +27,8 @@ Usage: rustidocs [OPTIONS] [DOCUMENT]
 Options:
   --server URL         ws://HOST:PORT of a document service (default ws://127.0.0.1:8080),
                        or redis://[USER:PASSWORD@]HOST:PORT of a cluster;
-                       wss://HOST and rediss://HOST:PORT are encrypted
+                       wss://HOST and rediss://HOST:PORT are encrypted;
+                       behind a proxy, a path may follow: wss://HOST/docs
   --token TOKEN        your right on that service: what follows # in a link
   --tls-ca-cert FILE   certificates of the authority that signed the server's certificate
                        (default: SSL_CERT_FILE, or the authorities of this system)
@@ -174,7 +175,7 @@ mod tests {
             panic!("no window")
         };
         assert_eq!(Ok(options.server), "ws://b".parse(), "the token is for the other server");
-        for line in ["http://a/documents#SECRET", "--server http://a/x#SECRET", "--token SECRET! a"] {
+        for line in ["http://a/d/%ZZ#SECRET", "--server http://a/x#SECRET", "--token SECRET! a"] {
             let error = parsed(line).unwrap_err();
             assert!(!error.contains("SECRET"), "{error}");
         }

@@ -12,8 +12,8 @@ import { build } from 'esbuild'
 
 process.chdir(dirname(fileURLToPath(import.meta.url)))
 
-/** Where the service serves the files. */
-const ASSETS = '/assets/'
+/** Where the service serves the files. It replaces `{ROOT}` by the way up from each page. */
+const ASSETS = '{ROOT}assets/'
 
 /**
  * Leaves out the parsers of HTML, CSS and JavaScript that CodeMirror's Markdown imports. Only its `markdown()`

@@ -15,6 +15,7 @@ use relm4::{adw, gtk};
 use shared::document::Kind;
 use shared::document::sheet::{InputContext, Locale};
 use shared::names::DocumentId;
+use shared::protocol::Role;
 
 use crate::command_line::Options;
 use crate::page::{PageInput, PageOutput};
@@ -154,6 +155,8 @@ pub enum AppMsg {
     LostKey,
     /// Puts the keyboard focus into the search field of the sidebar.
     SearchDocuments,
+    /// The search field of the sidebar has this text now.
+    Search(String),
     /// Shows the keyboard shortcuts.
     Shortcuts,
     /// Shows name, version and licence of the program.
@@ -279,6 +282,11 @@ impl Component for App {
                 None => drop(self.window.keys.give_up()),
             },
             AppMsg::SearchDocuments => self.window.search_documents(),
+            AppMsg::Search(text) => {
+                if let Some(Err(error)) = self.session.as_ref().map(|session| session.search(text)) {
+                    self.window.toast(&error.to_string());
+                }
+            }
             AppMsg::Shortcuts => dialogs::shortcuts(root),
             AppMsg::About => dialogs::about(root),
             AppMsg::Closing => {
@@ -392,15 +400,15 @@ impl App {
 
     fn news(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
-        let Batch { document, directory, links, created, notices } = session.take();
+        let Batch { document, directory, found, links, created, notices } = session.take();
         if let Some(news) = document {
             self.document_news(news);
         }
         match directory {
-            Some(Ok(entries)) => {
+            Some(Ok(listing)) => {
                 self.reachable = true;
                 let open = self.open.as_ref().map(|open| &open.handle.document);
-                self.window.show_documents(entries, open);
+                self.window.show_documents(listing, open);
                 self.show_title();
             }
             Some(Err(DirectoryError::Unreachable)) => {
@@ -408,8 +416,17 @@ impl App {
                 let words = format!("{} cannot be reached. It is tried again.", self.server.place());
                 self.window.show_no_documents(&words);
             }
-            Some(Err(error)) => self.window.show_no_documents(&error.to_string()),
+            Some(Err(error)) => {
+                if matches!(error, DirectoryError::Barred(_)) {
+                    self.window.offer(Role::Read, false);
+                }
+                self.window.show_no_documents(&error.to_string());
+            }
             None => {}
+        }
+        if let Some((text, found)) = found {
+            self.window.show_found(&text, found, self.open.as_ref().map(|open| &open.handle.document));
+            self.show_title();
         }
         // An answer may come after the dialog for another document was opened.
         if let Some((shared, dialog)) = self.share.as_ref().filter(|(_, dialog)| dialog.is_open()) {

@@ -15,7 +15,7 @@ use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
 use crate::session::person::Peer;
 use crate::session::status::Status;
-use crate::session::{Entry, Person};
+use crate::session::{DirectoryError, Listing, Person};
 use crate::ui::banner::Banner;
 use crate::ui::named::{icon_button, menu_button, named};
 use crate::ui::other_roots::OtherRootsBanner;
@@ -57,7 +57,11 @@ impl Window {
     pub(super) fn build(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) -> Window {
         style::load();
         let open = sender.input_sender().clone();
-        let sidebar = Sidebar::new(move |id, kind| open.emit(AppMsg::Open(id, kind)));
+        let search = open.clone();
+        let sidebar = Sidebar::new(
+            move |id, kind| open.emit(AppMsg::Open(id, kind)),
+            move |text| search.emit(AppMsg::Search(text)),
+        );
         let title = adw::WindowTitle::new("RustiDocs", "");
         let (people, banner, status) =
             (People::new(), Banner::new("network-offline-symbolic"), StatusBar::new());
@@ -185,8 +189,27 @@ impl Window {
         self.sidebar.search();
     }
 
-    pub(super) fn show_documents(&self, entries: Vec<Entry>, open: Option<&DocumentId>) {
-        self.sidebar.show(entries, open);
+    pub(super) fn show_documents(&self, listing: Listing, open: Option<&DocumentId>) {
+        self.offer(listing.role, listing.may_create);
+        self.sidebar.show(listing.entries, open);
+    }
+
+    pub(super) fn show_found(
+        &self,
+        text: &str,
+        found: Result<Listing, DirectoryError>,
+        open: Option<&DocumentId>,
+    ) {
+        self.sidebar.show_found(text, found.map(|found| found.entries), open);
+    }
+
+    /// Offers only those changes of the list that the server allows.
+    pub(super) fn offer(&self, role: Role, may_create: bool) {
+        self.enable("rename", role >= Role::Write);
+        self.enable("delete", role >= Role::Admin);
+        for action in ["new-text", "new-sheet", "open-file"] {
+            self.enable(action, may_create);
+        }
     }
 
     pub(super) fn show_no_documents(&self, why: &str) {

@@ -7,7 +7,7 @@ use shared::rt::time::Duration;
 /// Most unsaved edits in the queue before neighbours are merged: 20 minutes of fast typing.
 pub const PENDING_ENTRIES_MAX: usize = 8_192;
 
-/// Longest update that merging makes, and longest piece of a paste, bytes. A line of 210 kbit/s takes it
+/// Longest update that merging makes, and longest piece of a paste, bytes. A line of 18 kbit/s takes it
 /// within [`SEND_DEADLINE`].
 pub const PENDING_MERGE_BYTES_MAX: usize = 128 * 1024;
 
@@ -61,11 +61,8 @@ pub const RESUME_DEADLINE: Duration = Duration::from_secs(2);
 /// restarted service saves the document again after this time at most.
 pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 
-/// Time between two pings.
+/// Time between two pings to a node of the cluster.
 pub const PING_WAIT: Duration = Duration::from_secs(2);
-
-/// Time after which a silent link counts as dead.
-pub const LINK_SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// Time after which a link counts as good: the server accepts the messages of this window.
 pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
@@ -74,14 +71,17 @@ pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 /// meanwhile.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
-/// Longest wait until the system takes one frame.
-pub const SEND_DEADLINE: Duration = Duration::from_secs(5);
+/// Longest wait until the system takes one frame. A silent link ends sooner.
+pub const SEND_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Longest wait for the clean end of a link.
 pub const LINK_CLOSE_DEADLINE: Duration = Duration::from_millis(300);
 
-/// Longest wait for an answer about the list of documents.
+/// Longest wait for an answer about the list of documents, and for each further part of it.
 pub const DIRECTORY_DEADLINE: Duration = Duration::from_secs(5);
+
+/// Longest wait for a search, which may read every title.
+pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 
 /// Time between two reads of the list of documents while a window is open.
 pub const DIRECTORY_WAIT: Duration = Duration::from_secs(4);
@@ -105,5 +105,4 @@ pub const COPY_WAIT: Duration = Duration::from_secs(20);
 pub const LEFTOVER_ROOMS_MAX: usize = 64;
 
 const _: () = assert!(PENDING_MERGE_BYTES_MAX <= MESSAGE_BYTES_MAX && PENDING_BYTES_MAX >= MESSAGE_BYTES_MAX);
-const _: () = assert!(PING_WAIT.as_millis() * 2 < LINK_SILENCE_MAX.as_millis());
 const _: () = assert!(PRESENCE_REPEAT.as_millis() * 2 <= PRESENCE_TIMEOUT.as_millis());

@@ -15,7 +15,7 @@ use shared::names::DocumentId;
 use shared::rt::time::{Instant, sleep_until};
 use tokio::sync::Notify;
 
-use super::directory::{DirectoryError, Entry, Links};
+use super::directory::{DirectoryError, Links, Listing};
 use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
 use super::notice::Notice;
 use super::person::Peer;
@@ -34,7 +34,9 @@ pub struct Batch {
     /// News of the open document.
     pub document: Option<DocumentNews>,
     /// The list of documents, if it was read again, or the reason why it could not be read.
-    pub directory: Option<Result<Vec<Entry>, DirectoryError>>,
+    pub directory: Option<Result<Listing, DirectoryError>>,
+    /// The last search, and its answer.
+    pub found: Option<(String, Result<Listing, DirectoryError>)>,
     /// The links to a document after each request of the person, or the reason why it failed. None may be
     /// left out, because nobody can read the address of a new link again.
     pub links: Vec<(DocumentId, Result<Links, DirectoryError>)>,

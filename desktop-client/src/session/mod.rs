@@ -50,7 +50,7 @@ pub mod testing;
 pub mod url;
 mod worker;
 
-pub use directory::{DirectoryError, DirectoryRequest, Entry, Link, LinkRequest, Links};
+pub use directory::{DirectoryError, DirectoryRequest, Entry, Link, LinkRequest, Links, Listing};
 pub use mailbox::{Batch, DocumentNews, OpeningId};
 pub use person::Person;
 pub use server::Server;
@@ -144,6 +144,15 @@ impl Session {
     /// Sends a request about the list of documents. The answer comes in a batch.
     pub fn request(&self, request: DirectoryRequest) -> Result<(), SendError> {
         self.send(Command::Directory(request))
+    }
+
+    /// Searches the titles of all documents. The answer comes in a batch, unless another search follows. An
+    /// empty text ends the search.
+    ///
+    /// # Errors
+    /// The session takes no command now.
+    pub fn search(&self, text: String) -> Result<(), SendError> {
+        self.send(Command::Search(text))
     }
 
     /// Sends a request about the links to a document. The answer comes in a batch.

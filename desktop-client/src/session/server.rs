@@ -20,6 +20,8 @@ pub enum Server {
     Service {
         /// `host:port`.
         authority: String,
+        /// The path under which a proxy serves the service, such as `/docs`. Usually it is empty.
+        prefix: String,
         /// Set if the connections are encrypted.
         encryption: Option<Encryption>,
         /// The token, if the service needs one.
@@ -103,8 +105,8 @@ impl Server {
     /// The address of a document's page for browsers. A cluster without a document service has no pages.
     pub fn page(&self, document: &DocumentId) -> Option<String> {
         match self {
-            Server::Service { authority, encryption, .. } => {
-                Some(format!("{}{}", origin(authority, encryption.is_some()), document.page_path()))
+            Server::Service { authority, prefix, encryption, .. } => {
+                Some(format!("{}{prefix}{}", origin(authority, encryption.is_some()), document.page_path()))
             }
             Server::Cluster { .. } => None,
         }
@@ -147,7 +149,7 @@ pub enum BadServer {
     #[error("this is no token of a document service: copy the whole link")]
     Token,
     /// The host is missing, or the port is not valid.
-    #[error("a server's address is ws://HOST:PORT or redis://HOST:PORT")]
+    #[error("a server's address is ws://HOST:PORT, ws://HOST:PORT/PATH or redis://HOST:PORT")]
     Authority,
 }
 
@@ -158,21 +160,20 @@ impl FromStr for Server {
         let (scheme, rest) = text.split_once("://").ok_or(BadServer::Scheme)?;
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let rest = rest.trim_end_matches('/');
+        let service = |default_port, encryption| {
+            let (host, prefix) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+            if !prefix.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#') {
+                return Err(BadServer::Authority);
+            }
+            let (authority, prefix) = (authority(host, default_port)?, prefix.to_owned());
+            Ok(Server::Service { authority, prefix, encryption, token: None })
+        };
         match scheme {
             "ws" | "http" if Encryption::from_query(query) != Ok(Encryption::default()) => {
                 Err(BadServer::NotEncrypted)
             }
-            "ws" | "http" => {
-                Ok(Server::Service { authority: authority(rest, 80)?, encryption: None, token: None })
-            }
-            "wss" | "https" => {
-                let encryption = Encryption::from_query(query).map_err(encryption)?;
-                Ok(Server::Service {
-                    authority: authority(rest, 443)?,
-                    encryption: Some(encryption),
-                    token: None,
-                })
-            }
+            "ws" | "http" => service(80, None),
+            "wss" | "https" => service(443, Some(Encryption::from_query(query).map_err(encryption)?)),
             "redis" | "rediss" => {
                 let config: ClientConfig = text.parse().map_err(encryption)?;
                 let seeds: Vec<String> = config.seeds.iter().map(ToString::to_string).collect();
@@ -187,8 +188,10 @@ impl FromStr for Server {
 impl fmt::Display for Server {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Server::Service { authority, encryption: None, .. } => write!(f, "ws://{authority}"),
-            Server::Service { authority, .. } => write!(f, "wss://{authority}"),
+            Server::Service { authority, prefix, encryption: None, .. } => {
+                write!(f, "ws://{authority}{prefix}")
+            }
+            Server::Service { authority, prefix, .. } => write!(f, "wss://{authority}{prefix}"),
             Server::Cluster { url, seeds } if url.starts_with("rediss") => write!(f, "rediss://{seeds}"),
             Server::Cluster { seeds, .. } => write!(f, "redis://{seeds}"),
         }
@@ -223,7 +226,12 @@ mod tests {
     #[test]
     fn addresses_are_read_as_people_write_them() {
         let service = |authority: &str| {
-            Ok(Server::Service { authority: authority.into(), encryption: None, token: None })
+            Ok(Server::Service {
+                authority: authority.into(),
+                prefix: String::new(),
+                encryption: None,
+                token: None,
+            })
         };
         assert_eq!("ws://127.0.0.1:8080".parse(), service("127.0.0.1:8080"));
         assert_eq!("ws://docs.example/".parse(), service("docs.example:80"));
@@ -233,6 +241,9 @@ mod tests {
         assert_eq!(encrypted.to_string(), "wss://docs.example:443");
         let document = "team/plan".parse().unwrap();
         assert_eq!(encrypted.page(&document).unwrap(), "https://docs.example/d/team/plan");
+        let proxied: Server = "http://example.org/our/docs/".parse().unwrap();
+        assert_eq!(proxied.to_string(), "ws://example.org:80/our/docs");
+        assert_eq!(proxied.page(&document).unwrap(), "http://example.org/our/docs/d/team/plan");
         let plain: Server = "ws://docs.example:8080".parse().unwrap();
         assert_eq!(plain.page(&document).unwrap(), "http://docs.example:8080/d/team/plan");
         assert!(matches!(

@@ -4,7 +4,7 @@
 /// send each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PageAddress {
-    /// Scheme, host, port, and the query, which may name certificates.
+    /// Scheme, host, port, the path of a proxy, and the query, which may name certificates.
     pub server: String,
     /// Name of the document. The list of documents has none.
     pub document: Option<String>,
@@ -13,7 +13,8 @@ pub struct PageAddress {
 }
 
 impl PageAddress {
-    /// Reads an address. Returns `None` if it is no page of a service.
+    /// Reads an address. Returns `None` if it is no page of a service. The name of the document
+    /// follows the first `/d/`.
     pub fn read(text: &str) -> Option<PageAddress> {
         let (scheme, rest) = text.split_once("://")?;
         if !matches!(scheme, "http" | "https" | "ws" | "wss") {
@@ -22,13 +23,12 @@ impl PageAddress {
         let (rest, token) = rest.split_once('#').unwrap_or((rest, ""));
         let (rest, query) =
             rest.split_once('?').map_or((rest, String::new()), |(rest, query)| (rest, format!("?{query}")));
-        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let document = match path {
-            "" => None,
-            path => Some(decoded(path.strip_prefix("d/")?)?),
+        let (service, document) = match rest.split_once("/d/") {
+            Some((service, document)) => (service, Some(decoded(document)?)),
+            None => (rest.trim_end_matches('/'), None),
         };
         let token = Some(token).filter(|token| !token.is_empty()).map(str::to_owned);
-        Some(PageAddress { server: format!("{scheme}://{authority}{query}"), document, token })
+        Some(PageAddress { server: format!("{scheme}://{service}{query}"), document, token })
     }
 }
 
@@ -78,13 +78,15 @@ mod tests {
         assert_eq!(read("http://a:1/d/x/%C3%A9#T.t"), page("http://a:1", "x/é", Some("T.t")));
         assert_eq!(read("https://a/#T"), page("https://a", "", Some("T")));
         assert_eq!(read("ws://[::1]:9"), page("ws://[::1]:9", "", None));
+        assert_eq!(read("http://a/our/docs/d/x/d/y#T"), page("http://a/our/docs", "x/d/y", Some("T")));
+        assert_eq!(read("http://d/docs/#T"), page("http://d/docs", "", Some("T")));
         let certificates = "?ssl_ca_certs=/ca.pem";
         for (path, document) in [("/d/x", "x"), ("/", ""), ("", "")] {
             let (address, server) =
                 (format!("wss://a{path}{certificates}#T"), format!("wss://a{certificates}"));
             assert_eq!(read(&address), page(&server, document, Some("T")));
         }
-        for other in ["notes", "redis://a:1", "http://a/documents", "http://a/d/%ZZ", "http://a/d/%C3"] {
+        for other in ["notes", "redis://a:1", "http://a/d/%ZZ", "http://a/d/%C3"] {
             assert_eq!(read(other), None, "{other}");
         }
     }

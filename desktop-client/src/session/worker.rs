@@ -26,6 +26,8 @@ pub(super) enum Command {
     Room(OpeningId, RoomCommand),
     /// A request about the list of documents.
     Directory(DirectoryRequest),
+    /// A search among all documents. It replaces the one before.
+    Search(String),
     /// A request about the links to a document.
     Links(DocumentId, LinkRequest),
     /// Ends the session, because the window was closed.
@@ -42,11 +44,16 @@ struct OpenRoom {
 pub(super) struct Worker {
     context: RoomContext,
     rooms: BTreeMap<DocumentId, OpenRoom>,
+    /// The text in the search field.
+    search: String,
+    /// The tasks that read the list and that search. There is one of each at most.
+    listing: Option<JoinHandle<()>>,
+    searching: Option<JoinHandle<()>>,
 }
 
 impl Worker {
     pub(super) fn new(context: RoomContext) -> Worker {
-        Worker { context, rooms: BTreeMap::new() }
+        Worker { context, rooms: BTreeMap::new(), search: String::new(), listing: None, searching: None }
     }
 
     /// Runs until the window is closed. Then it waits until everything is saved, but at most
@@ -68,10 +75,11 @@ impl Worker {
                     Some(Command::Open(opening)) => self.open(opening).await,
                     Some(Command::Room(opening_id, command)) => self.forward(opening_id, command).await,
                     Some(Command::Directory(request)) => self.request(request),
+                    Some(Command::Search(text)) => self.search(text),
                     Some(Command::Links(document, request)) => self.request_links(document, request),
                     Some(Command::Shutdown) | None => break,
                 },
-                _ = list.tick() => self.request(DirectoryRequest::List),
+                _ = list.tick() => self.list(),
             }
         }
         waker.abort();
@@ -112,6 +120,23 @@ impl Worker {
         }
     }
 
+    /// Reads the list, unless the last answer is still on its way.
+    fn list(&mut self) {
+        if self.listing.as_ref().is_none_or(JoinHandle::is_finished) {
+            let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+            self.listing = Some(task::spawn(async move { list(&directory, &mailbox).await }));
+        }
+    }
+
+    fn search(&mut self, text: String) {
+        self.search.clone_from(&text);
+        let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+        let searching = task::spawn(async move { search(&directory, &mailbox, text).await });
+        if let Some(earlier) = self.searching.replace(searching) {
+            earlier.abort();
+        }
+    }
+
     fn request(&self, request: DirectoryRequest) {
         let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
         // The room gets the news directly: on the cluster itself there may be no service that tells it.
@@ -119,6 +144,7 @@ impl Worker {
             DirectoryRequest::Delete(id) => self.rooms.get(id).map(|room| room.commands.clone()),
             _ => None,
         };
+        let text = self.search.clone();
         task::spawn(async move {
             match execute(&directory, &mailbox, request, deleted).await {
                 Ok(()) => {}
@@ -127,8 +153,8 @@ impl Worker {
                 }
                 Err(DirectoryError::Unreachable) => return mailbox.notify(Notice::new(NEEDS_CONNECTION)),
             }
-            let listed = directory.list().await;
-            mailbox.post(|batch| batch.directory = Some(listed));
+            list(&directory, &mailbox).await;
+            search(&directory, &mailbox, text).await;
         });
     }
 
@@ -155,6 +181,18 @@ impl Worker {
     }
 }
 
+async fn list(directory: &Directory, mailbox: &Mailbox) {
+    let listed = directory.list("").await;
+    mailbox.post(|batch| batch.directory = Some(listed));
+}
+
+async fn search(directory: &Directory, mailbox: &Mailbox, text: String) {
+    if !text.is_empty() {
+        let found = directory.list(&text).await;
+        mailbox.post(|batch| batch.found = Some((text, found)));
+    }
+}
+
 /// Executes a request. The room of a deleted document gets [`RoomCommand::Deleted`].
 async fn execute(
     directory: &Directory,
@@ -163,8 +201,6 @@ async fn execute(
     room: Option<mpsc::Sender<RoomCommand>>,
 ) -> Result<(), DirectoryError> {
     match request {
-        // The list is read after every request.
-        DirectoryRequest::List => Ok(()),
         DirectoryRequest::Create { id, kind, title } => {
             let created = directory.create(id, kind, &title).await?;
             mailbox.post(|batch| batch.created = Some(created));

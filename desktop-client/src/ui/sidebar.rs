@@ -9,11 +9,13 @@ use gtk::glib;
 use gtk::prelude::*;
 use gtk::{gio, pango};
 use relm4::gtk;
+use shared::client::catalog::Search;
 use shared::document::Kind;
 use shared::names::DocumentId;
 
 use super::named::{menu_button, named};
-use crate::session::Entry;
+use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
+use crate::session::{DirectoryError, Entry};
 
 /// Time after which GTK has laid out new rows of the list: some frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
@@ -28,7 +30,13 @@ pub struct Sidebar {
     /// A text that stands in place of an empty list, such as "No documents yet".
     words: gtk::Label,
     scroller: gtk::ScrolledWindow,
+    /// A text that stands in the list while the search field hides all rows.
+    not_found: gtk::Label,
     rows: Rc<RefCell<BTreeMap<DocumentId, Row>>>,
+    /// The documents that were changed last.
+    recent: RefCell<Vec<Entry>>,
+    /// The answer to the search. It may have documents that are too old for `recent`.
+    found: RefCell<Vec<Entry>>,
 }
 
 #[derive(Debug, Clone)]
@@ -40,8 +48,9 @@ struct Row {
 }
 
 impl Sidebar {
-    /// An empty list. `chosen` is called when the person chooses a document.
-    pub fn new(chosen: impl Fn(DocumentId, Kind) + 'static) -> Sidebar {
+    /// An empty list. `chosen` is called when the person chooses a document, and `searched` with each
+    /// new text of the search field.
+    pub fn new(chosen: impl Fn(DocumentId, Kind) + 'static, searched: impl Fn(String) + 'static) -> Sidebar {
         let list: gtk::ListBox = named("Documents");
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");
@@ -61,6 +70,8 @@ impl Sidebar {
             .wrap(true)
             .vexpand(true)
             .build();
+        let not_found = gtk::Label::builder().css_classes(["dim-label", "sidebar-words"]).wrap(true).build();
+        list.set_placeholder(Some(&not_found));
         let stack = gtk::Stack::new();
         stack.add_named(&words, Some("words"));
         stack.add_named(&scroller, Some("list"));
@@ -71,8 +82,7 @@ impl Sidebar {
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
         let known = Rc::clone(&rows);
         list.connect_row_activated(move |_, activated| {
-            let found =
-                known.borrow().values().find(|row| row.row == *activated).map(|row| row.entry.clone());
+            let found = row_of(&known.borrow(), activated).map(|row| row.entry.clone());
             if let Some(entry) = found {
                 chosen(entry.id, entry.kind);
             }
@@ -80,27 +90,24 @@ impl Sidebar {
         let known = Rc::clone(&rows);
         list.set_sort_func(move |a, b| {
             let known = known.borrow();
-            let key = |row: &gtk::ListBoxRow| {
-                known
-                    .values()
-                    .find(|known| known.row == *row)
-                    .map(|known| (known.place.clone(), known.entry.id.clone()))
-            };
+            let key = |row| row_of(&known, row).map(|known| (&known.place, &known.entry.id));
             key(a).cmp(&key(b)).into()
         });
         let (known, wanted) = (Rc::clone(&rows), search.clone());
         list.set_filter_func(move |row| {
-            let wanted = wanted.text().to_lowercase();
-            let known = known.borrow();
-            known
-                .values()
-                .find(|known| known.row == *row)
-                .is_none_or(|known| known.entry.title.to_lowercase().contains(wanted.trim()))
+            row_of(&known.borrow(), row)
+                .is_none_or(|known| Search::new(&wanted.text()).finds(&known.entry.title))
         });
         search.connect_search_changed(glib::clone!(
             #[weak]
             list,
-            move |_| list.invalidate_filter()
+            #[weak]
+            not_found,
+            move |search| {
+                not_found.set_label("Searching…");
+                list.invalidate_filter();
+                searched(search.text().trim().to_owned());
+            }
         ));
         search.connect_activate(glib::clone!(
             #[weak]
@@ -109,7 +116,18 @@ impl Sidebar {
                 list.child_focus(gtk::DirectionType::TabForward);
             }
         ));
-        Sidebar { root, list, search, stack, words, scroller, rows }
+        Sidebar {
+            root,
+            list,
+            search,
+            stack,
+            words,
+            scroller,
+            not_found,
+            rows,
+            recent: RefCell::default(),
+            found: RefCell::default(),
+        }
     }
 
     /// The widget.
@@ -127,10 +145,51 @@ impl Sidebar {
         self.rows.borrow().get(id).map(|row| row.entry.title.clone())
     }
 
-    /// Shows these documents. Known rows stay, so that they keep the focus and their open menus.
+    /// Shows the documents that were changed last.
     pub fn show(&self, entries: Vec<Entry>, open: Option<&DocumentId>) {
+        self.recent.replace(entries);
+        self.draw(open);
+    }
+
+    /// Shows the answer to a search, if the search field still has this text.
+    pub fn show_found(
+        &self,
+        text: &str,
+        found: Result<Vec<Entry>, DirectoryError>,
+        open: Option<&DocumentId>,
+    ) {
+        if text != self.search.text().trim() {
+            return;
+        }
+        match found {
+            Ok(entries) => {
+                self.not_found.set_label(&format!("No document is called “{text}”."));
+                self.found.replace(entries);
+                self.draw(open);
+            }
+            Err(error) => self.not_found.set_label(&error.to_string()),
+        }
+    }
+
+    /// The documents that need a row.
+    fn entries(&self, open: Option<&DocumentId>) -> BTreeMap<DocumentId, Entry> {
+        let (recent, mut older) = (self.recent.borrow(), Vec::new());
+        if recent.len() >= DIRECTORY_DOCUMENTS_MAX {
+            // The open document keeps its row, and so its title, after the search that found it.
+            older.extend(open.and_then(|id| Some(self.rows.borrow().get(id)?.entry.clone())));
+        }
+        if self.search.text().trim().is_empty() {
+            self.found.take();
+        }
+        older.extend(self.found.borrow().iter().cloned());
+        older.into_iter().chain(recent.iter().cloned()).map(|entry| (entry.id.clone(), entry)).collect()
+    }
+
+    /// Known rows stay, so that they keep the focus and their open menus.
+    fn draw(&self, open: Option<&DocumentId>) {
+        let entries = self.entries(open);
         let mut gone = std::mem::take(&mut *self.rows.borrow_mut());
-        for entry in entries {
+        for entry in entries.into_values() {
             let row = match gone.remove(&entry.id) {
                 Some(known) if known.entry.title == entry.title => Row { entry, ..known },
                 Some(known) => {
@@ -181,6 +240,11 @@ impl Sidebar {
     }
 }
 
+/// Finds the document of a widget, whose name is the id.
+fn row_of<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
+    rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
+}
+
 /// Scrolls until the chosen row is visible.
 fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
     let area = list.selected_row().and_then(|row| row.compute_bounds(list));
@@ -223,6 +287,7 @@ fn row(entry: Entry) -> Row {
         Kind::Sheet => "sheet",
     };
     let row: gtk::ListBoxRow = named(&format!("{}, {kind}", entry.title));
+    row.set_widget_name(entry.id.as_str());
     row.set_child(Some(&content));
     let click = gtk::GestureClick::builder().button(gtk::gdk::BUTTON_SECONDARY).build();
     click.connect_pressed(glib::clone!(

@@ -13,7 +13,7 @@ use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, WORKSPACE_B
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::rt::rng;
 
-pub use client::catalog::{Found, Meta, SCHEMA};
+pub use client::catalog::{Found, Meta, SCHEMA, Search};
 pub use error::CatalogError;
 
 /// Letters for ids that the service chooses. Without vowels they form no words, and no two letters look
@@ -73,16 +73,17 @@ impl Catalog {
         }
     }
 
-    /// Lists documents of a workspace, last changed first.
+    /// Lists the documents of a workspace that a search finds, last changed first.
     pub async fn list(
         &self,
         workspace_name: Option<String>,
+        search: &Search,
         offset: usize,
         limit: Option<usize>,
     ) -> Result<Vec<Meta>, CatalogError> {
         let workspace = workspace(workspace_name)?;
         let limit = limit.unwrap_or(DOCUMENTS_LISTED_MAX).min(DOCUMENTS_LISTED_MAX);
-        Ok(self.documents.list(&workspace, offset, limit).await?)
+        Ok(self.documents.search(&workspace, search, offset, limit).await?)
     }
 
     /// Gives a document a new title.

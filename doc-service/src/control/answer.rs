@@ -6,7 +6,7 @@ use shared::names::{CONTROL_CHANNEL, DocumentId};
 use super::claim::claim;
 use super::request::{ControlMessage, Op, Request};
 use crate::announce::publish;
-use crate::catalog::{CatalogError, NewDocument};
+use crate::catalog::{CatalogError, NewDocument, Search};
 use crate::service::Service;
 
 /// Carries out a request and publishes the answer, if this service is the first to claim it.
@@ -77,7 +77,7 @@ async fn carry_out(service: &Service, op: Op) -> Result<Value, CatalogError> {
             Ok(json!(service.catalog.create(NewDocument { kind, id: document, title, workspace }).await?))
         }
         Op::List { workspace, offset, limit } => {
-            let documents = service.catalog.list(workspace, offset, limit).await?;
+            let documents = service.catalog.list(workspace, &Search::default(), offset, limit).await?;
             Ok(json!({ "documents": documents }))
         }
         Op::Info { document } => about(service, &document_id(&document)?).await,

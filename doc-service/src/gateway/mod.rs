@@ -5,7 +5,7 @@
 //! - [`listener`]: accepts sockets and serves HTTP with time limits. [`incoming`]: limits incoming bytes.
 //!   `linger`: closes sockets. [`certificate`]: encrypts them.
 //! - [`admission`]: the places for connections, and the budget of strangers.
-//! - [`socket`]: serves one WebSocket client.
+//! - [`socket`]: serves one WebSocket client. [`pulse`]: signs of life for it.
 //! - [`connection`]: its state machine: frames go in, outputs come out. `identity`: the names in awareness
 //!   states.
 //! - [`hocuspocus`]: clients with HocuspocusProvider.
@@ -21,5 +21,6 @@ pub mod incoming;
 mod linger;
 pub mod listener;
 pub mod long_edit;
+pub mod pulse;
 pub mod rate;
 pub mod socket;

@@ -21,6 +21,7 @@ use tokio_tungstenite::tungstenite;
 use super::connection::{Connection, Output, REASSURE_EVERY, TICK_EVERY, reassurance};
 use super::incoming::{self, Incoming};
 use super::long_edit::LongEdit;
+use super::pulse::Pulse;
 use crate::auth::{Role, Standing};
 use crate::directory::Membership;
 use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
@@ -41,6 +42,8 @@ pub struct Wishes {
     pub saved: bool,
     /// `?access=1`: the right of the client, before all other messages and whenever it changes.
     pub access: bool,
+    /// `?pulse=1`: signs of life.
+    pub pulse: Pulse,
 }
 
 /// Checks the right of a WebSocket to a document. From then on it is no stranger.
@@ -80,14 +83,16 @@ pub async fn serve(
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    let member = match service.directory.join(id, outbox.clone(), wishes.saved).await {
+    let joined = service.directory.join(id, outbox.clone(), wishes.saved);
+    let joined = wishes.pulse.during(&mut sink, pin!(joined)).await;
+    let member = match joined {
         Ok(member) => member,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
     service.metrics.clients.up();
     service.metrics.clients_total.add(1);
     let mut client = ConnectedClient { service, outbox, member, stream, sink };
-    let reason = client.until_closed(incoming, &standing, changes).await;
+    let reason = client.until_closed(incoming, &standing, changes, wishes.pulse).await;
     client.member.leave(Some(permit)).await;
     client.service.metrics.clients.down();
     match reason {
@@ -122,9 +127,10 @@ impl ConnectedClient {
         incoming: &Incoming,
         standing: &Standing,
         changes: Option<watch::Receiver<Role>>,
+        pulse: Pulse,
     ) -> Option<CloseReason> {
         let ConnectedClient { service, outbox, member, stream, sink } = self;
-        let writing = write(service, outbox, sink);
+        let writing = write(service, outbox, sink, pulse);
         // With many clients, this task wakes mostly to write. `FuturesUnordered` polls the reader only if it
         // was woken itself. Each read clears a whole buffer, even if nothing has arrived.
         let reading = read(service, incoming, outbox, member, stream, standing);
@@ -314,9 +320,10 @@ async fn write(
     service: &Service,
     outbox: &Outbox,
     sink: &mut SplitSink<WebSocket, Message>,
+    pulse: Pulse,
 ) -> Option<CloseReason> {
     loop {
-        let frames = match outbox.wait().await {
+        let frames = match pulse.during(sink, pin!(outbox.wait())).await {
             Waiting::Close(reason) => return Some(reason),
             Waiting::Frames(frames) => frames,
         };
@@ -327,13 +334,14 @@ async fn write(
                 match frame {
                     Frame::Message(message) if message.len() > LONG_MESSAGE_BYTES_MIN => {
                         bytes += message.len() as u64;
-                        for piece in in_pieces(message).await {
-                            sink.feed(Message::Binary(piece)).await?;
+                        let pieces = pulse.during(sink, pin!(in_pieces(message))).await;
+                        for piece in pieces {
+                            pulse.feed(sink, Message::Binary(piece)).await?;
                         }
                     }
                     Frame::Message(message) => {
                         bytes += message.len() as u64;
-                        sink.feed(Message::Binary(message)).await?;
+                        pulse.feed(sink, Message::Binary(message)).await?;
                     }
                     Frame::Ping => sink.feed(Message::Ping(Bytes::new())).await?,
                 }

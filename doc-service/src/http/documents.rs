@@ -19,7 +19,7 @@ use shared::names::DocumentId;
 use super::{Caller, HttpError, NoQuery, files};
 use crate::auth::Role;
 use crate::auth::gate::Listed;
-use crate::catalog::{CatalogError, Meta, NewDocument};
+use crate::catalog::{CatalogError, Meta, NewDocument, Search};
 use crate::export::{self, Format};
 use crate::service::Service;
 
@@ -38,6 +38,9 @@ pub struct Create {
 #[serde(deny_unknown_fields)]
 pub struct List {
     workspace: Option<String>,
+    /// Letters that the title must contain.
+    #[serde(default)]
+    search: String,
     #[serde(default)]
     offset: usize,
     limit: Option<usize>,
@@ -81,22 +84,31 @@ pub async fn create(
     Ok((StatusCode::CREATED, Json(meta)))
 }
 
-/// Lists the documents of a workspace that the sender may read, last changed first.
+/// Lists the documents of a workspace that the sender may read, last changed first. It also tells the
+/// sender's role in them, and if the sender may create others.
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(grant): Caller,
     query: Result<Query<List>, QueryRejection>,
 ) -> Result<Json<Value>, HttpError> {
-    let Query(List { workspace, offset, limit }) = query?;
-    let documents = match service.auth.listed(&grant, workspace).await? {
-        Listed::Workspace(workspace) => service.catalog.list(workspace, offset, limit).await?,
-        Listed::Document(id) => match service.catalog.info(&id).await {
-            Ok(meta) => [meta].into_iter().skip(offset).take(limit.unwrap_or(1)).collect(),
-            Err(CatalogError::Unknown(_)) => Vec::new(),
-            Err(error) => return Err(error.into()),
-        },
+    let Query(List { workspace, search, offset, limit }) = query?;
+    let search = Search::new(&search);
+    let (role, documents) = match service.auth.listed(&grant, workspace).await? {
+        Listed::Workspace(workspace) => {
+            (grant.role, service.catalog.list(workspace, &search, offset, limit).await?)
+        }
+        Listed::Document(id) => {
+            let meta = match service.catalog.info(&id).await {
+                Ok(meta) => search.finds(&meta.title).then_some(meta),
+                Err(CatalogError::Unknown(_)) => None,
+                Err(error) => return Err(error.into()),
+            };
+            let documents = meta.into_iter().skip(offset).take(limit.unwrap_or(1)).collect();
+            (service.auth.role(&grant, &id).await?, documents)
+        }
     };
-    Ok(Json(json!({ "documents": documents })))
+    let may_create = service.auth.may_create(&grant, None, None).await.is_ok();
+    Ok(Json(json!({ "documents": documents, "role": role, "may_create": may_create })))
 }
 
 /// Returns the current document as `text`, `csv` (the values of a sheet) or `json` (everything), as a file

@@ -23,7 +23,7 @@ Write in a document (ID is a name of your choice, such as notes or project/42/pa
   What the service cannot take closes the connection for good, with a code of 4400 to 4499 and the reason in words.
 
 Look after documents:
-  GET    /documents                                   the list; ?workspace= &offset= &limit=
+  GET    /documents                                   the list; ?search= &workspace= &offset= &limit=
   POST   /documents                                   a new one: {\"kind\": \"text\" or \"sheet\", \"title\": \"…\"}
   GET    /documents/ID?format=text                    as it is now: text, csv (a sheet), json; info: only its title and times
   GET    /documents/ID?format=xlsx                    a sheet as a file; tsv, csv: one sheet, &sheet=NAME
@@ -55,7 +55,7 @@ pub async fn text(State(service): State<Arc<Service>>, _: NoQuery, headers: Head
 }
 
 /// Writes the address by which a client reached the service for `{HTTP}` and `{WS}`. A proxy may speak HTTPS
-/// for the service, and says so.
+/// for the service, or serve it under a path, and says so.
 pub(super) fn with_addresses(text: &str, headers: &HeaderMap, is_encrypted: bool) -> String {
     let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let host = header(HOST.as_str()).unwrap_or("127.0.0.1:8080");
@@ -64,7 +64,9 @@ pub(super) fn with_addresses(text: &str, headers: &HeaderMap, is_encrypted: bool
         None => is_encrypted,
     };
     let s = if is_https { "s" } else { "" };
-    text.replace("{HTTP}", &format!("http{s}://{host}")).replace("{WS}", &format!("ws{s}://{host}"))
+    let prefix = header("x-forwarded-prefix").unwrap_or_default().trim_end_matches('/');
+    let rest = format!("{s}://{host}{prefix}");
+    text.replace("{HTTP}", &format!("http{rest}")).replace("{WS}", &format!("ws{rest}"))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use axum::http::header::{
     ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG,
     IF_NONE_MATCH, REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
 };
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use shared::rt::rng;
 
@@ -56,13 +56,18 @@ const GUARDS: [(HeaderName, HeaderValue); 4] = [
 ];
 
 /// Returns the page. It finds out by itself which document its address names.
-pub async fn page(State(service): State<Arc<Service>>, headers: HeaderMap) -> Response {
+pub async fn page(State(service): State<Arc<Service>>, uri: Uri, headers: HeaderMap) -> Response {
     let Some(page) = files::PAGE else {
         return with_addresses(NOT_BUILT, &headers, service.is_encrypted).into_response();
     };
     let nonce = nonce();
     let headers = [(CACHE_CONTROL, "no-cache".to_owned()), (CONTENT_SECURITY_POLICY, policy(&nonce))];
-    (headers, Html(page.replace("{NONCE}", &nonce))).into_response()
+    (headers, Html(page.replace("{NONCE}", &nonce).replace("{ROOT}", &way_up(uri.path())))).into_response()
+}
+
+/// The relative address of `/` from a page. A proxy may serve the service under a path that it does not know.
+fn way_up(path: &str) -> String {
+    "../".repeat(path.matches('/').count().saturating_sub(1))
 }
 
 /// Returns a file of the application. Browsers may keep it for ever.
@@ -168,6 +173,11 @@ mod tests {
             let encoded = answer.headers().get(CONTENT_ENCODING).map(|value| value.to_str().unwrap());
             assert_eq!(encoded, encoding, "{accepted}");
         }
+    }
+
+    #[test]
+    fn a_page_finds_its_files_from_any_depth() {
+        assert_eq!(["/", "/d/notes", "/d/a/b", "/d/a%2F%2Fb"].map(way_up), ["", "../", "../../", "../"]);
     }
 
     #[test]

@@ -14,9 +14,11 @@ use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 
 use super::HttpError;
 use super::caller::bearer;
+use super::query::Switch;
 use super::websocket::{accept, document, turn_away};
 use crate::gateway;
 use crate::gateway::incoming::Incoming;
+use crate::gateway::pulse::Pulse;
 use crate::sheet::{OpenSheets, socket};
 
 /// Query of the address.
@@ -25,6 +27,11 @@ use crate::sheet::{OpenSheets, socket};
 pub struct TokenQuery {
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
+    /// `pulse=1`: the browser wants signs of life.
+    #[serde(default)]
+    pulse: Switch,
+    /// A random number that a page uses for all its connections.
+    page: Option<u64>,
 }
 
 /// Upgrades to a WebSocket with the messages of [`crate::sheet`].
@@ -49,8 +56,9 @@ pub async fn upgrade(
             Err(error) => return turn_away(socket, sheets.service(), error).await,
         };
         let token = bearer(&headers).or(query.token.as_deref());
+        let pulse = Pulse::of(query.pulse == Switch::On);
         match gateway::socket::enter(sheets.service(), &incoming, token, id).await {
-            Ok(standing) => socket::serve(socket, &incoming, sheets, standing).await,
+            Ok(standing) => socket::serve(socket, &incoming, sheets, standing, pulse, query.page).await,
             Err(reason) => gateway::socket::turn_away(socket, sheets.service(), &reason).await,
         }
     }))

@@ -23,6 +23,7 @@ use super::query::Switch;
 use super::{HttpError, NoQuery};
 use crate::gateway::hocuspocus;
 use crate::gateway::incoming::Incoming;
+use crate::gateway::pulse::Pulse;
 use crate::gateway::socket::{self, Wishes, enter};
 use crate::outbox::CloseReason;
 use crate::service::Service;
@@ -40,6 +41,9 @@ pub struct JoinQuery {
     /// `access=1`: the client wants to know its right to the document, now and whenever it changes.
     #[serde(default)]
     access: Switch,
+    /// `pulse=1`: the client wants signs of life.
+    #[serde(default)]
+    pulse: Switch,
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
 }
@@ -67,7 +71,7 @@ pub async fn upgrade(
             Ok(asked) => asked,
             Err(error) => return turn_away(socket, &service, error).await,
         };
-        let wishes = Wishes { saved: query.saved == Switch::On, access: query.access == Switch::On };
+        let wishes = Wishes { saved: query.saved == Switch::On, access: query.access == Switch::On, pulse: Pulse::of(query.pulse == Switch::On) };
         match enter(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
             Ok(standing) => socket::serve(socket, &incoming, service, standing, wishes).await,
             Err(reason) => socket::turn_away(socket, &service, &reason).await,

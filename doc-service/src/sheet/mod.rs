@@ -7,6 +7,7 @@
 //! # Layout
 //!
 //! - [`socket`]: the WebSocket of one browser. [`screen`]: what waits to be sent to it.
+//!   [`pages`]: the newest connection of each page.
 //! - [`open`]: the sheets that are open in browsers. [`actor`]: the task of one sheet.
 //! - [`live`]: the state of one sheet: requests go in, edits and frames come out. It has no socket.
 //!   `live::acting`: the actions of people.
@@ -21,6 +22,8 @@
 //! ids, which stay the same when somebody inserts a row above. A cell is `[row, column]`. Each of both is
 //! an id, or a position from 0 for lines that the browser does not know. An area is a list of two opposite
 //! cells, with the active one first.
+//!
+//! The query may have `token`, [`pulse=1`](shared::protocol::pulse), and the id of the [`page`](pages).
 //!
 //! ## From the browser
 //!
@@ -79,6 +82,7 @@ pub mod frame;
 mod link;
 pub mod live;
 pub mod open;
+pub mod pages;
 mod people;
 pub mod request;
 pub mod screen;

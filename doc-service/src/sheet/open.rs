@@ -14,6 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::actor::{self, ToSheet};
 use super::live::ViewerId;
+use super::pages::Pages;
 use super::request::{Numbered, Refusal};
 use super::screen::Screen;
 use crate::auth::Rights;
@@ -32,6 +33,8 @@ const TRIES: usize = 5;
 pub struct OpenSheets {
     service: Arc<Service>,
     sheets: DashMap<DocumentId, mpsc::Sender<ToSheet>>,
+    /// The pages that show them.
+    pub(super) pages: Pages,
 }
 
 /// A browser's place at a sheet.
@@ -71,7 +74,7 @@ impl Place {
 impl OpenSheets {
     /// Makes the list without sheets.
     pub fn new(service: Arc<Service>) -> OpenSheets {
-        OpenSheets { service, sheets: DashMap::new() }
+        OpenSheets { service, sheets: DashMap::new(), pages: Pages::default() }
     }
 
     /// The service to which the sheets belong.

@@ -1,5 +1,6 @@
 //! The WebSocket of one browser that shows a sheet.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::extract::ws::{Message, WebSocket};
@@ -15,6 +16,7 @@ use super::request::{Numbered, Refusal, Request};
 use super::screen::{Next, Screen};
 use crate::auth::{Rights, Standing};
 use crate::gateway::incoming::Incoming;
+use crate::gateway::pulse::Pulse;
 use crate::gateway::rate::Rate;
 use crate::gateway::socket::{broken, hang_up};
 use crate::outbox::CloseReason;
@@ -31,15 +33,24 @@ const COSTLY: Duration = Duration::from_millis(5);
 /// Length of that pause, in times of the message.
 const PAUSE_FACTOR: u32 = 4;
 
-/// Serves one browser until it leaves or is closed.
-pub async fn serve(socket: WebSocket, incoming: &Incoming, sheets: Arc<OpenSheets>, standing: Standing) {
+/// Serves one browser until it leaves or is closed. `page` is the id that its page has chosen.
+pub async fn serve(
+    socket: WebSocket,
+    incoming: &Incoming,
+    sheets: Arc<OpenSheets>,
+    standing: Standing,
+    pulse: Pulse,
+    page: Option<u64>,
+) {
     let (came_at, id) = (Instant::now(), standing.document());
     let (mut sink, mut stream) = socket.split();
+    let mut connection = sheets.pages.connect(page);
     let permit = match sheets.service().auth.quotas.take(standing.grant(), Some(id)) {
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    let place = match sheets.join(id, standing.rights()).await {
+    let joined = pulse.during(&mut sink, pin!(sheets.join(id, standing.rights()))).await;
+    let place = match joined {
         Ok(place) => place,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
@@ -48,7 +59,8 @@ pub async fn serve(socket: WebSocket, incoming: &Incoming, sheets: Arc<OpenSheet
     metrics.clients_total.add(1);
     let reason = tokio::select! {
         biased;
-        reason = write(&place.screen, &mut sink) => reason,
+        () = connection.replaced() => None,
+        reason = write(&place.screen, &mut sink, pulse) => reason,
         denied = standing.ended() => Some(denied.into()),
         reason = read(&place, incoming, &mut stream, &standing) => reason,
     };
@@ -146,20 +158,28 @@ fn named(mut asked: Numbered, standing: &Standing) -> Numbered {
 }
 
 /// Sends the latest state whenever the browser has read the last one.
-async fn write(screen: &Screen, sink: &mut SplitSink<WebSocket, Message>) -> Option<CloseReason> {
+async fn write(
+    screen: &Screen,
+    sink: &mut SplitSink<WebSocket, Message>,
+    pulse: Pulse,
+) -> Option<CloseReason> {
     let mut pings = interval(PING_EVERY);
     pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        let message = tokio::select! {
-            biased;
-            next = screen.next() => match next {
-                Next::Frame(frame) => Message::Text(frame.into()),
-                Next::Close(reason) => return Some(reason),
-                Next::Nothing => continue,
-            },
-            _ = pings.tick() => Message::Ping(Bytes::new()),
+        let next = async {
+            tokio::select! {
+                biased;
+                next = screen.next() => Some(next),
+                _ = pings.tick() => None,
+            }
         };
-        if sink.send(message).await.is_err() {
+        let message = match pulse.during(sink, pin!(next)).await {
+            Some(Next::Frame(frame)) => Message::Text(frame.into()),
+            Some(Next::Close(reason)) => return Some(reason),
+            Some(Next::Nothing) => continue,
+            None => Message::Ping(Bytes::new()),
+        };
+        if pulse.feed(sink, message).await.is_err() || sink.flush().await.is_err() {
             return None;
         }
     }

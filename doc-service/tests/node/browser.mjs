@@ -226,6 +226,26 @@ const requests = {
     return bytes
   },
 
+  /** The search finds a document behind a thousand newer ones. A request that hangs is made again. */
+  async findOld () {
+    const make = title => fetch(`http://${process.argv[2]}/documents`, {
+      method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ kind: 'text', title })
+    }).then(answer => answer.json())
+    await make('Old résumé')
+    for (let round = 0; round < 21; round++) await Promise.all(Array.from({ length: 50 }, () => make('Newer')))
+    const page = await person('Gus')
+    await page.goto('/')
+    await page.getByText('Show older documents').waitFor()
+    await page.locator('[type=search]').fill('nothing')
+    await page.getByText('No document is called “nothing”.').waitFor()
+    await page.locator('[type=search]').fill('RESUME')
+    await page.route('**/access?*', () => {}, { times: 1 })
+    await page.getByText('Old résumé').click()
+    await page.getByText('The server cannot be reached.').waitFor()
+    await saved(page)
+    await page.context().close()
+  },
+
   /** A person whose browser speaks Spanish. */
   async spanish () {
     const page = await person('Eva', { locale: 'es-MX' })

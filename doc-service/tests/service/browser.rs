@@ -39,6 +39,7 @@ fn people_write_together_in_the_browser() {
     ask("renameAndDelete", json!({}));
     ask("keepNothing", json!({}));
     ask("spanish", json!({}));
+    ask("findOld", json!({}));
     assert_eq!(ask("faults", json!({})), json!([]));
 }
 

@@ -175,6 +175,11 @@ fn a_person_sees_only_their_documents_and_learns_their_role() {
     assert_eq!(listed(&plan), ["plan"]);
     assert_eq!(listed(&team), ["budget", "plan"]);
     assert_eq!(listed(&admin), ["notes"]);
+    for (token, role, may_create) in [(&plan, "read", false), (&team, "write", true)] {
+        let found = ask(token, "GET", "/documents?search=PL%C3%81", None).json();
+        assert_eq!((&found["role"], &found["may_create"]), (&json!(role), &json!(may_create)));
+        assert_eq!((&found["documents"][0]["id"], &found["documents"][1]), (&json!("plan"), &json!(null)));
+    }
     let made = ask(&team, "POST", "/documents", Some(json!({ "kind": "text", "title": "New" })));
     assert_eq!(made.json()["workspace"], "team");
 

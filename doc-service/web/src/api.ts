@@ -1,5 +1,7 @@
 // Requests to the document service.
 
+import { ROOT } from './address'
+import { SILENCE_S_MAX } from './reach'
 import { tokenFor } from './tokens'
 import { words } from './words'
 
@@ -25,71 +27,97 @@ export class RequestError extends Error {
   }
 }
 
-/** Longest wait for an answer. */
-const ANSWER_MS_MAX = 15_000
+/** Longest waits until an answer begins, milliseconds. */
+export const WAIT_MS = {
+  /** For what the page reads again by itself. */
+  read: SILENCE_S_MAX * 1_000,
+  /** For a change. */
+  change: 15_000,
+  /** For a search, or a whole document. The service gives up before. */
+  work: 35_000,
+  /** While a file is sent or made. The service gives up before. */
+  file: 150_000
+}
 
-/** Longest wait while a file is sent or made. The service gives up before. */
-const FILE_MS_MAX = 150_000
+interface Options { body?: unknown, document?: string, token?: string | null, wait?: number }
 
-interface Options { body?: unknown, document?: string, token?: string | null }
+/** A whole answer. */
+interface Answer { status: number, headers: Headers, content: Blob }
 
 /** Sends a request. Without `token`, `document` chooses it. Returns the JSON of the answer, or `null`. */
 export async function request<T> (
-  method: string, path: string, { body, document, token = tokenFor(document) }: Options = {}
+  method: string, path: string,
+  { body, document, token = tokenFor(document), wait = method === 'GET' ? WAIT_MS.read : WAIT_MS.change }: Options = {}
 ): Promise<T> {
-  const answer = await send(method, path, body, token)
-  return (answer.status === 204 ? null : await answer.json()) as T
+  return await json<T>(await send(method, path, body, token, wait))
 }
 
 /** Reads a document as text. */
 export async function requestText (path: string, document: string): Promise<string> {
-  return await (await send('GET', path, undefined, tokenFor(document))).text()
+  return await (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work)).content.text()
 }
 
 /** Sends a file. Returns the JSON of the answer. */
 export async function upload<T> (path: string, file: Blob): Promise<T> {
-  return await (await send('POST', path, file, tokenFor(), FILE_MS_MAX)).json() as T
+  return await json<T>(await send('POST', path, file, tokenFor(), WAIT_MS.file))
 }
 
 /** Reads a document as a file, and what the file does not keep of it. */
 export async function requestFile (path: string, document: string): Promise<{ content: Blob, notKept: Record<string, number> }> {
-  const answer = await send('GET', path, undefined, tokenFor(document), FILE_MS_MAX)
-  const notKept = JSON.parse(answer.headers.get('x-not-kept') ?? '{}') as Record<string, number>
-  return { content: await answer.blob(), notKept }
+  const { headers, content } = await send('GET', path, undefined, tokenFor(document), WAIT_MS.file)
+  return { content, notKept: JSON.parse(headers.get('x-not-kept') ?? '{}') as Record<string, number> }
 }
 
-async function send (
-  method: string, path: string, body: unknown, token: string | null, wait = ANSWER_MS_MAX
-): Promise<Response> {
+/** Returns true if the service, or its cluster, did not answer. A later request may work. */
+export const isAway = (error: unknown): boolean =>
+  error instanceof RequestError && (error.status === 0 || error.status >= 502)
+
+async function send (method: string, path: string, body: unknown, token: string | null, wait: number): Promise<Answer> {
   const headers: Record<string, string> = {}
   if (token !== null) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
   if (body !== undefined) headers['content-type'] = isFile ? 'application/octet-stream' : 'application/json'
-  let answer: Response
-  try {
-    answer = await fetch(path, {
-      method,
-      headers,
-      body: isFile ? body : body === undefined ? null : JSON.stringify(body),
-      cache: 'no-store',
-      signal: AbortSignal.timeout(wait)
-    })
-  } catch {
-    throw new RequestError(0, words.unreachable)
-  }
-  if (answer.ok) return answer
+  const sent = isFile ? body : body === undefined ? null : JSON.stringify(body)
+  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache: 'no-store' }, wait)
+  if (answer.status < 300) return answer
   throw new RequestError(answer.status, await reason(answer))
 }
 
-async function reason (answer: Response): Promise<string> {
+/** Reads a whole answer. Once it has begun, it may take as long as bytes keep coming. */
+async function exchange (address: string, options: RequestInit, wait: number): Promise<Answer> {
+  const stop = new AbortController()
+  let timer = setTimeout(() => stop.abort(), wait)
+  try {
+    const { status, headers, body } = await fetch(address, { ...options, signal: stop.signal })
+    const reader = body?.getReader()
+    const parts: BlobPart[] = []
+    while (true) {
+      clearTimeout(timer)
+      timer = setTimeout(() => stop.abort(), SILENCE_S_MAX * 1_000)
+      const part = (await reader?.read())?.value
+      if (part === undefined) break
+      parts.push(part)
+    }
+    return { status, headers, content: new Blob(parts, { type: headers.get('content-type') ?? '' }) }
+  } catch {
+    throw new RequestError(0, words.unreachable)
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+const json = async <T>({ status, content }: Answer): Promise<T> => (status === 204 ? null : JSON.parse(await content.text())) as T
+
+async function reason (answer: Answer): Promise<string> {
   switch (answer.status) {
     case 401: return words.noToken
     case 403: return words.notAllowed
     case 404: return words.noDocument
+    case 502: case 504: return words.unreachable
     case 503: return words.clusterAway
   }
   try {
-    const { error } = await answer.json() as { error: string }
+    const { error } = await json<{ error: string }>(answer)
     return words.refused(error)
   } catch {
     return words.refused(String(answer.status))

@@ -4,6 +4,7 @@
 // - `text/`, `sheet/`: the documents themselves. Each is loaded when the first one is opened.
 // - `session.ts`: who is at this page, and the state that a document reports.
 // - `api.ts`, `access.ts`, `tokens.ts`: requests to the service, and rights.
+// - `address.ts`, `socket.ts`, `reach.ts`: where the service is, and connections to it that may go silent.
 // - `ui/`: parts of the page that know no document, such as type-ahead.
 // - `words/`: all words, in English and Spanish.
 

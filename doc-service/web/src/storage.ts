@@ -1,10 +1,12 @@
 // What the browser keeps for the page. A browser may refuse to keep anything, and even to show its storage.
 
+import { ROOT } from './address'
+
 /** `localStorage` is for all later visits, `sessionStorage` for this tab. */
 export type Place = 'localStorage' | 'sessionStorage'
 
-/** The name of the page's database, and the beginning of its other names. */
-export const STORAGE_NAME = 'rustidocs'
+/** The name of the page's database, and the beginning of its other names. Services under two paths of one host keep apart. */
+export const STORAGE_NAME = `rustidocs${ROOT}`
 
 /** Set while the database may have edits, so that the list need not look for them. */
 export const HAS_EDITS = 'edits'

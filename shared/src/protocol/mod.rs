@@ -1,6 +1,7 @@
 //! Messages on the channel of a document: exactly those of y-protocols, and two of our own.
 //!
-//! A WebSocket frame holds exactly one [`Message`]. So does a message on a channel.
+//! A WebSocket frame holds exactly one [`Message`], unless the client asks for a [`pulse`]. So does a message
+//! on a channel.
 //!
 //! # Layout
 //!
@@ -10,6 +11,7 @@
 //! - [`presence`] (feature `document`): the content of an awareness state, as we and the browser editors
 //!   write it. [`person`]: name and colour of a person. [`colors`]: a different colour for everybody.
 //!   [`access`]: the right of a person.
+//! - [`pulse`]: signs of life on a WebSocket.
 //! - [`lib0`]: numbers, byte strings and texts in the encoding of lib0, read with bounds.
 
 #[cfg(feature = "document")]
@@ -23,6 +25,7 @@ pub mod message;
 pub mod person;
 #[cfg(feature = "document")]
 pub mod presence;
+pub mod pulse;
 pub mod state_vector;
 
 #[cfg(feature = "document")]

@@ -56,6 +56,16 @@ impl Machines {
         self.ip(&["-n", &self.name(from), "neigh", "del", &address(to).to_string(), "dev", "net"]);
     }
 
+    /// The address at which the test reaches a machine.
+    pub fn test_address(&self, machine: u8) -> Ipv4Addr {
+        self.test_link_address(machine, 2)
+    }
+
+    /// The arguments of `ip` that run a program on a machine. The program and its arguments follow them.
+    pub fn exec(&self, machine: u8) -> [String; 3] {
+        ["netns".to_owned(), "exec".to_owned(), self.name(machine)]
+    }
+
     /// Address of one side of the link between the test and a machine. The range is reserved for network
     /// benchmarks (RFC 2544), so no real network uses it.
     fn test_link_address(&self, machine: u8, side: u32) -> Ipv4Addr {
@@ -76,7 +86,7 @@ impl Machines {
         let (name, program) = (self.name(machine), binary::ours(binary).display().to_string());
         let args = [&["netns", "exec", &name, &program], args].concat();
         let mut process = Process::spawn(&binary::installed("ip"), &args, log);
-        let test_address = SocketAddr::from((self.test_link_address(machine, 2), port));
+        let test_address = SocketAddr::from((self.test_address(machine), port));
         process.wait_ready(|| TcpStream::connect(test_address).is_ok());
         (test_address, process)
     }
@@ -147,7 +157,7 @@ impl Drop for Machines {
 }
 
 /// The address of a machine for the other machines.
-fn address(machine: u8) -> Ipv4Addr {
+pub fn address(machine: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 99, 0, machine + 1)
 }
 

@@ -42,7 +42,7 @@ async fn sit(world: &World, desk: &Desk, number: usize) -> Result<(), String> {
     let name = &desk.computer.name;
     let service = &world.services[number % world.services.len()].name;
     let server =
-        Server::Service { authority: format!("{service}:{SERVICE_PORT}"), encryption: None, token: None };
+        format!("ws://{service}:{SERVICE_PORT}").parse::<Server>().map_err(|error| error.to_string())?;
     let settings = Settings { server, person: Person::new(name, None), state: PathBuf::from("/state") };
     let mut session = Session::start(settings, || {}).map_err(|error| error.to_string())?;
     let handle = session.open(world.document.clone(), Kind::Text, true).map_err(|error| error.to_string())?;

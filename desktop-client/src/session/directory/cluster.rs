@@ -1,14 +1,15 @@
 //! The list of documents, by RESP from the cluster's own keys. The document service uses the same keys.
 
-use shared::client::catalog::{Found, Meta};
+use shared::client::catalog::{Found, Meta, Search};
 use shared::client::{Catalog, Client, ClientError, Command};
 use shared::document::Kind;
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
+use shared::protocol::Role;
 use shared::rt::rng::random_u64;
-use shared::rt::time::timeout;
+use shared::rt::time::{Duration, timeout};
 use tokio::sync::OnceCell;
 
-use super::{DirectoryError, Entry};
+use super::{DirectoryError, Entry, Listing};
 use crate::session::limits::{DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX};
 use crate::session::link::cluster::config;
 use crate::session::link::control::deletion;
@@ -26,10 +27,12 @@ impl ClusterDirectory {
         ClusterDirectory { url, client: OnceCell::new() }
     }
 
-    pub(super) async fn list(&self) -> Result<Vec<Entry>, DirectoryError> {
-        self.within(async {
-            let documents = self.catalog().await?.list(DEFAULT_WORKSPACE, 0, DIRECTORY_DOCUMENTS_MAX).await?;
-            Ok(documents.into_iter().map(entry).collect())
+    pub(super) async fn list(&self, search: &str, deadline: Duration) -> Result<Listing, DirectoryError> {
+        until(deadline, async {
+            let (catalog, search) = (self.catalog().await?, Search::new(search));
+            let documents = catalog.search(DEFAULT_WORKSPACE, &search, 0, DIRECTORY_DOCUMENTS_MAX).await?;
+            let entries = documents.into_iter().map(entry).collect();
+            Ok(Listing { entries, role: Role::Admin, may_create: true })
         })
         .await
     }
@@ -105,18 +108,25 @@ impl ClusterDirectory {
         &self,
         work: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, DirectoryError> {
-        match timeout(DIRECTORY_DEADLINE, work).await {
-            Ok(Ok(done)) => Ok(done),
-            Ok(Err(ClientError::Server(error))) => {
-                tracing::info!(%error, "the directory refused");
-                Err(DirectoryError::Refused("The server did not accept this.".into()))
-            }
-            Ok(Err(error)) => {
-                tracing::info!(%error, "no directory");
-                Err(DirectoryError::Unreachable)
-            }
-            Err(_) => Err(DirectoryError::Unreachable),
+        until(DIRECTORY_DEADLINE, work).await
+    }
+}
+
+async fn until<T>(
+    deadline: Duration,
+    work: impl Future<Output = Result<T, ClientError>>,
+) -> Result<T, DirectoryError> {
+    match timeout(deadline, work).await {
+        Ok(Ok(done)) => Ok(done),
+        Ok(Err(ClientError::Server(error))) => {
+            tracing::info!(%error, "the directory refused");
+            Err(DirectoryError::Refused("The server did not accept this.".into()))
         }
+        Ok(Err(error)) => {
+            tracing::info!(%error, "no directory");
+            Err(DirectoryError::Unreachable)
+        }
+        Err(_) => Err(DirectoryError::Unreachable),
     }
 }
 

@@ -79,7 +79,7 @@ impl ServiceDirectory {
                 let answer = answered(self.request(Method::POST, &path, Some(&wanted)).await?)?;
                 let Made { address, link } = serde_json::from_value(answer).map_err(|_| unreadable())?;
                 links.push(link);
-                made = Some(format!("{}{address}", self.origin()));
+                made = Some(format!("{}{address}", self.root()));
             }
             LinkRequest::Revoke(link) => {
                 let path = format!("{path}?link={}", path_segment(&link));

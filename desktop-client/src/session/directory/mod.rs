@@ -8,7 +8,9 @@
 use serde::Deserialize;
 use shared::document::Kind;
 use shared::names::DocumentId;
+use shared::protocol::Role;
 
+use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
 use super::server::Server;
 
 pub mod cluster;
@@ -30,11 +32,20 @@ pub struct Entry {
     pub modified_ms: u64,
 }
 
+/// Documents of the list, and what the person may do there.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listing {
+    /// The documents, the last changed first. There may be older ones, which only a search finds.
+    pub entries: Vec<Entry>,
+    /// The person's role in them.
+    pub role: Role,
+    /// True if the person may create documents.
+    pub may_create: bool,
+}
+
 /// Requests of the window about the list of documents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DirectoryRequest {
-    /// Reads the list again.
-    List,
     /// Creates a document. A document that already has this id stays as it is.
     Create {
         /// Its id. Without one the document gets a random id.
@@ -77,22 +88,27 @@ impl Directory {
     /// The list of this server.
     pub fn new(server: &Server) -> Directory {
         match server {
-            Server::Service { authority, encryption, token } => {
+            Server::Service { authority, prefix, encryption, token } => {
+                let (authority, prefix) = (authority.clone(), prefix.clone());
                 let (encryption, token) = (encryption.clone(), token.clone());
-                Directory::Service(service::ServiceDirectory::new(authority.clone(), encryption, token))
+                Directory::Service(service::ServiceDirectory::new(authority, prefix, encryption, token))
             }
             Server::Cluster { url, .. } => Directory::Cluster(cluster::ClusterDirectory::new(url.clone())),
         }
     }
 
-    /// All documents, the last changed first.
-    pub async fn list(&self) -> Result<Vec<Entry>, DirectoryError> {
-        let mut entries = match self {
-            Directory::Service(service) => service.list().await?,
-            Directory::Cluster(cluster) => cluster.list().await?,
+    /// The documents whose titles have the letters of `search`. An empty search finds all.
+    ///
+    /// # Errors
+    /// The server cannot be reached, or refuses.
+    pub async fn list(&self, search: &str) -> Result<Listing, DirectoryError> {
+        let deadline = if search.is_empty() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
+        let mut listing = match self {
+            Directory::Service(service) => service.list(search, deadline).await?,
+            Directory::Cluster(cluster) => cluster.list(search, deadline).await?,
         };
-        entries.sort_by(|a, b| b.modified_ms.cmp(&a.modified_ms).then_with(|| a.id.cmp(&b.id)));
-        Ok(entries)
+        listing.entries.sort_by(|a, b| b.modified_ms.cmp(&a.modified_ms).then_with(|| a.id.cmp(&b.id)));
+        Ok(listing)
     }
 
     /// Creates a document, and returns its id and kind. A document that exists already stays as it is. Then

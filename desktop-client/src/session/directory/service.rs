@@ -10,13 +10,16 @@ use serde_json::{Value, json};
 use shared::client::Encryption;
 use shared::document::Kind;
 use shared::names::DocumentId;
+use shared::protocol::Role;
 use shared::rt::net::TcpStream;
 use shared::rt::task;
-use shared::rt::time::timeout;
+use shared::rt::time::{Duration, timeout};
 
-use super::{DirectoryError, Entry, Meta};
+use super::{DirectoryError, Entry, Listing, Meta};
 use crate::session::connect::{NoConnection, connect};
-use crate::session::limits::{DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX};
+use crate::session::limits::{
+    CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX,
+};
 use crate::session::notice::sentence;
 use crate::session::server::{Token, origin};
 use crate::session::url::path_segment;
@@ -27,6 +30,7 @@ const DOCUMENTS: &str = "/documents";
 #[derive(Debug)]
 pub struct ServiceDirectory {
     authority: String,
+    prefix: String,
     encryption: Option<Encryption>,
     token: Option<Token>,
 }
@@ -34,33 +38,41 @@ pub struct ServiceDirectory {
 /// Status and JSON of an answer. The JSON is `Null` if there is none.
 pub(super) type Answer = (StatusCode, Value);
 
-/// The list of documents: an array, or an object that has the array in a field and may have other fields.
+/// The answer about the list of documents. Fields of other versions are ignored.
 #[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum Listing {
-    Bare(Vec<Value>),
-    Wrapped { documents: Vec<Value> },
+struct Listed {
+    documents: Vec<Value>,
+    role: Role,
+    may_create: bool,
 }
 
 impl ServiceDirectory {
-    /// The list of this service.
-    pub fn new(authority: String, encryption: Option<Encryption>, token: Option<Token>) -> ServiceDirectory {
-        ServiceDirectory { authority, encryption, token }
+    /// The list of this service, which a proxy may serve under `prefix`.
+    pub fn new(
+        authority: String,
+        prefix: String,
+        encryption: Option<Encryption>,
+        token: Option<Token>,
+    ) -> ServiceDirectory {
+        ServiceDirectory { authority, prefix, encryption, token }
     }
 
     /// The beginning of the addresses of pages, as browsers write it.
-    pub(super) fn origin(&self) -> String {
-        origin(&self.authority, self.encryption.is_some())
+    pub(super) fn root(&self) -> String {
+        origin(&self.authority, self.encryption.is_some()) + &self.prefix
     }
 
-    pub(super) async fn list(&self) -> Result<Vec<Entry>, DirectoryError> {
-        let answer = self.request(Method::GET, DOCUMENTS, None).await?;
-        let value = done(answer)?;
-        let listing: Listing = serde_json::from_value(value)
+    pub(super) async fn list(&self, search: &str, deadline: Duration) -> Result<Listing, DirectoryError> {
+        let path = format!("{DOCUMENTS}?search={}", path_segment(search));
+        let answer = self.exchange(Method::GET, &path, None, deadline).await?;
+        if answer.0 == StatusCode::NOT_FOUND {
+            return Err(refused("There is no document service at this address."));
+        }
+        let Listed { documents, role, may_create } = serde_json::from_value(done(answer)?)
             .map_err(|_| refused("The server’s list of documents cannot be read."))?;
-        let (Listing::Bare(documents) | Listing::Wrapped { documents }) = listing;
         let metas = documents.into_iter().filter_map(|value| serde_json::from_value::<Meta>(value).ok());
-        Ok(metas.filter_map(Meta::entry).take(DIRECTORY_DOCUMENTS_MAX).collect())
+        let entries = metas.filter_map(Meta::entry).take(DIRECTORY_DOCUMENTS_MAX).collect();
+        Ok(Listing { entries, role, may_create })
     }
 
     pub(super) async fn create(
@@ -84,11 +96,7 @@ impl ServiceDirectory {
                 None => return Err(DirectoryError::Unreachable),
             }
         }
-        let meta: Option<Meta> = serde_json::from_value(done(answer)?).ok();
-        let entry = meta.and_then(Meta::entry);
-        entry
-            .map(|entry| (entry.id, entry.kind))
-            .ok_or_else(|| refused("The server made a document that this version cannot open."))
+        entry(answer).map(|entry| (entry.id, entry.kind))
     }
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
@@ -101,23 +109,11 @@ impl ServiceDirectory {
         if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { done(answer).map(drop) }
     }
 
-    /// Looks for the document in the list first. The list has neither all documents nor all workspaces. For
-    /// the others it asks for the document as a text, without the body. The service reads the whole document
-    /// for this answer. For a large sheet that takes longer than [`DIRECTORY_DEADLINE`].
     pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<Kind>, DirectoryError> {
-        if let Some(listed) = self.list().await?.into_iter().find(|entry| entry.id == *id) {
-            return Ok(Some(listed.kind));
-        }
-        let (status, _) = self.request(Method::HEAD, &format!("{}?format=text", path(id)), None).await?;
-        match status {
-            StatusCode::NOT_FOUND | StatusCode::FORBIDDEN => Ok(None),
-            // The id and the format are valid, so the kind does not fit: the document is a sheet.
-            StatusCode::BAD_REQUEST => Ok(Some(Kind::Sheet)),
-            status if status.is_success() => Ok(Some(Kind::Text)),
-            status => {
-                tracing::info!(%status, "it is not known what the document is");
-                Err(DirectoryError::Unreachable)
-            }
+        match self.request(Method::GET, &format!("{}?format=info", path(id)), None).await? {
+            (StatusCode::NOT_FOUND | StatusCode::FORBIDDEN, _) => Ok(None),
+            (status, _) if status.is_server_error() => Err(DirectoryError::Unreachable),
+            answer => Ok(Some(entry(answer)?.kind)),
         }
     }
 
@@ -127,20 +123,20 @@ impl ServiceDirectory {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Answer, DirectoryError> {
-        match timeout(DIRECTORY_DEADLINE, self.exchange(method, path, body)).await {
-            Ok(answer) => answer,
-            Err(_) => Err(DirectoryError::Unreachable),
-        }
+        self.exchange(method, path, body, DIRECTORY_DEADLINE).await
     }
 
+    /// Waits at most `deadline` until the answer begins. Then it may take as long as bytes keep coming.
     async fn exchange(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
+        deadline: Duration,
     ) -> Result<Answer, DirectoryError> {
-        let stream = connect(&self.authority, self.encryption.as_ref()).await?;
-        self.ask(stream, method, path, body).await.ok_or(DirectoryError::Unreachable)
+        let stream = timeout(CONNECT_DEADLINE, connect(&self.authority, self.encryption.as_ref())).await;
+        let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
+        self.ask(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
     }
 
     async fn ask(
@@ -149,6 +145,7 @@ impl ServiceDirectory {
         method: Method,
         path: &str,
         body: Option<&Value>,
+        deadline: Duration,
     ) -> Option<Answer> {
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
@@ -156,7 +153,7 @@ impl ServiceDirectory {
         let body = body.map(Value::to_string).unwrap_or_default();
         let mut request = Request::builder()
             .method(method)
-            .uri(path)
+            .uri(format!("{}{path}", self.prefix))
             .header(HOST, &self.authority)
             .header(CONTENT_TYPE, "application/json");
         if let Some(token) = &self.token {
@@ -164,10 +161,14 @@ impl ServiceDirectory {
         }
         let request = request.body(Full::new(Bytes::from(body))).ok()?;
         let answer = async {
-            let response = sender.send_request(request).await.ok()?;
+            let response = timeout(deadline, sender.send_request(request)).await.ok()?.ok()?;
             let status = response.status();
-            let body = Limited::new(response.into_body(), DIRECTORY_ANSWER_BYTES_MAX).collect().await.ok()?;
-            Some((status, serde_json::from_slice(&body.to_bytes()).unwrap_or(Value::Null)))
+            let (mut body, mut bytes) =
+                (Limited::new(response.into_body(), DIRECTORY_ANSWER_BYTES_MAX), Vec::new());
+            while let Some(frame) = timeout(DIRECTORY_DEADLINE, body.frame()).await.ok()? {
+                bytes.extend_from_slice(&frame.ok()?.into_data().unwrap_or_default());
+            }
+            Some((status, serde_json::from_slice(&bytes).unwrap_or(Value::Null)))
         };
         let answer = answer.await;
         driver.abort();
@@ -182,6 +183,12 @@ impl From<NoConnection> for DirectoryError {
             NoConnection::Distrusted(words) => DirectoryError::Refused(words),
         }
     }
+}
+
+/// Reads the answer about one document.
+fn entry(answer: Answer) -> Result<Entry, DirectoryError> {
+    let meta: Option<Meta> = serde_json::from_value(done(answer)?).ok();
+    meta.and_then(Meta::entry).ok_or_else(|| refused("This version cannot open this document."))
 }
 
 fn path(id: &DocumentId) -> String {
@@ -220,16 +227,17 @@ mod tests {
 
     use super::*;
 
-    /// Creates a sheet at a service that answers 409 first, then the list `listed`, and then `status`.
+    /// Creates a sheet at a service that answers 409 first, and then `status` with `info`.
     /// Returns the kind that the directory found.
-    fn made_where_the_service_says(listed: &str, status: &str) -> Result<Kind, DirectoryError> {
+    fn made_where_the_service_says(status: &str, info: &str) -> Result<Kind, DirectoryError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let directory = ServiceDirectory::new(listener.local_addr().unwrap().to_string(), None, None);
+            let directory =
+                ServiceDirectory::new(listener.local_addr().unwrap().to_string(), String::new(), None, None);
             let answers = async {
                 let mut streams = Vec::new();
-                for (status, body) in [("409 Conflict", ""), ("200 OK", listed), (status, "")] {
+                for (status, body) in [("409 Conflict", ""), (status, info)] {
                     let (mut stream, _) = listener.accept().await.unwrap();
                     let mut request = [0; 4096];
                     assert!(stream.read(&mut request).await.unwrap() > 0);
@@ -250,14 +258,10 @@ mod tests {
 
     #[test]
     fn a_document_that_is_there_already_is_what_the_service_says_and_nothing_if_it_says_nothing() {
-        assert_eq!(made_where_the_service_says("[]", "200 OK"), Ok(Kind::Text));
-        assert_eq!(made_where_the_service_says("[]", "400 Bad Request"), Ok(Kind::Sheet));
-        assert_eq!(made_where_the_service_says("[]", "404 Not Found"), Err(DirectoryError::Unreachable));
-        assert_eq!(
-            made_where_the_service_says("[]", "503 Service Unavailable"),
-            Err(DirectoryError::Unreachable)
-        );
-        let listed = r#"[{"id":"plan","kind":"sheet","title":"Plan","created":1,"modified":1}]"#;
-        assert_eq!(made_where_the_service_says(listed, "never asked"), Ok(Kind::Sheet));
+        let info = r#"{"id":"plan","kind":"text","title":"Plan","created":1,"modified":1}"#;
+        assert_eq!(made_where_the_service_says("200 OK", info), Ok(Kind::Text));
+        for status in ["404 Not Found", "503 Service Unavailable"] {
+            assert_eq!(made_where_the_service_says(status, ""), Err(DirectoryError::Unreachable));
+        }
     }
 }

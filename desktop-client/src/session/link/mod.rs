@@ -67,8 +67,8 @@ impl Link {
 /// Connects a document.
 pub async fn connect(server: Server, document: DocumentId, kind: Kind) -> Result<Link, LinkError> {
     match server {
-        Server::Service { authority, encryption, token } => {
-            websocket::connect(&authority, encryption.as_ref(), token.as_ref(), &document).await
+        Server::Service { authority, prefix, encryption, token } => {
+            websocket::connect(&authority, &prefix, encryption.as_ref(), token.as_ref(), &document).await
         }
         Server::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
     }

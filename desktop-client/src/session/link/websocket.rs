@@ -1,18 +1,20 @@
-//! The link to a document service: WebSocket frames of the y-websocket protocol, with `?saved=1&access=1`.
+//! The link to a document service: WebSocket frames of the y-websocket protocol, with
+//! `?saved=1&access=1&pulse=1`.
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
+use parking_lot::Mutex;
 use serde_json::Value;
 use shared::client::Encryption;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
+use shared::protocol::pulse::{Parts, SILENCE_MAX};
 use shared::protocol::{Access, Message, StateVector};
 use shared::rt::net::TcpStream;
 use shared::rt::task;
-use shared::rt::time::{Instant, MissedTickBehavior, interval, timeout};
+use shared::rt::time::timeout;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::header::AUTHORIZATION;
@@ -23,9 +25,7 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 use super::{LINK_QUEUE_MAX, Link, LinkError};
 use crate::session::connect::{self, NoConnection};
-use crate::session::limits::{
-    CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, LINK_SILENCE_MAX, PING_WAIT, SEND_DEADLINE,
-};
+use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
 use crate::session::notice::sentence;
 use crate::session::room::{FromServer, ToServer};
 use crate::session::server::Token;
@@ -46,15 +46,16 @@ fn is_refusal(code: u16) -> bool {
 
 type Socket = WebSocketStream<TcpStream>;
 
-/// Connects a document through the service at `host:port`.
+/// Connects a document through the service at `host:port`, which a proxy may serve under `prefix`.
 pub async fn connect(
     authority: &str,
+    prefix: &str,
     encryption: Option<&Encryption>,
     token: Option<&Token>,
     document: &DocumentId,
 ) -> Result<Link, LinkError> {
     let silent = |_| LinkError::Unreachable("the server does not answer".into());
-    let attempt = timeout(CONNECT_DEADLINE, handshake(authority, encryption, token, document)).await;
+    let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, document)).await;
     let mut socket = attempt.map_err(silent)??;
     // The service begins with the right of the person, or closes because there is none.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
@@ -73,8 +74,14 @@ pub async fn connect(
     let (to_room, from_server) = mpsc::channel(LINK_QUEUE_MAX);
     let (sink, stream) = socket.split();
     let task = task::spawn(async move {
-        let mut link = WebSocketLink { sink, stream, from_room, to_room, sent: Sent::default() };
-        let why = link.run(first).await;
+        let sent = Mutex::default();
+        let mut reader = Reader { to_room, sent: &sent, parts: Parts::default() };
+        // A long paste on a slow line must not keep the signs of life from being read.
+        let why = tokio::select! {
+            biased;
+            why = reader.run(first, stream) => why,
+            why = write(sink, from_room, &sent) => why,
+        };
         tracing::info!(why, "the link is gone");
     });
     Ok(Link { to_server, from_server, access: access.unwrap_or_else(Access::of_everybody), task })
@@ -90,6 +97,7 @@ fn right_in(message: &[u8]) -> Option<Access> {
 
 async fn handshake(
     authority: &str,
+    prefix: &str,
     encryption: Option<&Encryption>,
     token: Option<&Token>,
     document: &DocumentId,
@@ -98,7 +106,8 @@ async fn handshake(
         NoConnection::Away(error) => LinkError::Unreachable(error.to_string()),
         NoConnection::Distrusted(words) => LinkError::Refused(words),
     })?;
-    let address = format!("ws://{authority}/ws/{}?saved=1&access=1", path_segment(document.as_str()));
+    let name = path_segment(document.as_str());
+    let address = format!("ws://{authority}{prefix}/ws/{name}?saved=1&access=1&pulse=1");
     let mut request = address.into_client_request().map_err(no_handshake)?;
     if let Some(value) = token.and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
         request.headers_mut().insert(AUTHORIZATION, value);
@@ -156,67 +165,45 @@ impl Sent {
     }
 }
 
-struct WebSocketLink {
-    sink: SplitSink<Socket, Frame>,
-    stream: SplitStream<Socket>,
-    from_room: mpsc::Receiver<ToServer>,
+/// The half of a link that reads.
+struct Reader<'a> {
     to_room: mpsc::Sender<FromServer>,
-    sent: Sent,
+    sent: &'a Mutex<Sent>,
+    parts: Parts,
 }
 
-impl WebSocketLink {
-    /// Runs until the connection is gone. Returns the reason. `first` is the first frame of the service.
-    async fn run(&mut self, first: Frame) -> &'static str {
-        if let Err(why) = self.receive(first).await {
-            return why;
-        }
-        let mut pings = interval(PING_WAIT);
-        pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut last_heard = Instant::now();
+impl Reader<'_> {
+    /// Runs until the connection is gone. Returns the reason. `frame` is the first frame of the service.
+    async fn run(&mut self, mut frame: Frame, mut stream: SplitStream<Socket>) -> &'static str {
         loop {
-            let outcome = tokio::select! {
-                biased;
-                frame = self.stream.next() => {
-                    last_heard = Instant::now();
-                    match frame {
-                        Some(Ok(frame)) => self.receive(frame).await,
-                        Some(Err(_)) | None => Err("it was closed"),
-                    }
-                }
-                message = self.from_room.recv() => match message {
-                    Some(message) => self.handle(message).await,
-                    None => {
-                        let _ = timeout(LINK_CLOSE_DEADLINE, self.sink.close()).await;
-                        Err("the document was closed")
-                    }
-                },
-                _ = pings.tick() => {
-                    if last_heard.elapsed() > LINK_SILENCE_MAX {
-                        Err("the server is silent")
-                    } else {
-                        self.send(Frame::Ping(Bytes::new())).await
-                    }
-                }
-            };
-            if let Err(why) = outcome {
+            if let Err(why) = self.receive(frame).await {
                 return why;
             }
+            frame = match timeout(SILENCE_MAX, stream.next()).await {
+                Ok(Some(Ok(frame))) => frame,
+                Ok(Some(Err(_)) | None) => return "it was closed",
+                Err(_) => return "the server is silent",
+            };
         }
     }
 
     async fn receive(&mut self, frame: Frame) -> Result<(), &'static str> {
         let bytes = match frame {
-            Frame::Binary(bytes) => bytes,
+            Frame::Binary(frame) => match self.parts.take(frame) {
+                Ok(Some(bytes)) => bytes,
+                Ok(None) => return Ok(()),
+                Err(_) => return Err("the server sent what cannot be read"),
+            },
             Frame::Close(reason) => {
                 let Some(CloseFrame { code, reason }) = reason else { return Err("the server closed it") };
                 let code = u16::from(code);
                 tracing::info!(code, %reason, "the server closes the link");
                 if code == CLOSED_AS_DELETED {
-                    self.forward(FromServer::Deleted).await?;
+                    self.forward(FromServer::Deleted).await;
                 } else if CLOSED_WITHOUT_RIGHT.contains(&code) {
-                    self.forward(FromServer::Barred(reason.as_str().to_owned())).await?;
+                    self.forward(FromServer::Barred(reason.as_str().to_owned())).await;
                 } else if is_refusal(code) {
-                    self.forward(FromServer::Refused(reason.as_str().to_owned())).await?;
+                    self.forward(FromServer::Refused(reason.as_str().to_owned())).await;
                 }
                 return Err("the server closed it");
             }
@@ -229,7 +216,7 @@ impl WebSocketLink {
                 Err(_) => return Err("the server sent what cannot be read"),
             },
             Ok(Message::SyncStep2(update)) => {
-                self.forward(FromServer::Update(owned(update))).await?;
+                self.forward(FromServer::Update(owned(update))).await;
                 FromServer::Synced
             }
             Ok(Message::Update(update)) => FromServer::Update(owned(update)),
@@ -239,43 +226,50 @@ impl WebSocketLink {
                 tracing::warn!(why, "the server did not take a message");
                 return Ok(());
             }
-            Ok(Message::Saved { edits, .. }) => match self.sent.saved(edits) {
-                Some(number) => FromServer::Saved(number),
-                None => return Ok(()),
-            },
+            Ok(Message::Saved { edits, .. }) => {
+                let Some(number) = self.sent.lock().saved(edits) else { return Ok(()) };
+                FromServer::Saved(number)
+            }
             Ok(Message::Access(json)) => match Access::from_json(json) {
                 Some(access) => FromServer::Access(access),
                 None => return Err("the server sent what cannot be read"),
             },
             Err(_) => return Err("the server sent what cannot be read"),
         };
-        self.forward(message).await
+        self.forward(message).await;
+        Ok(())
     }
 
-    async fn forward(&mut self, message: FromServer) -> Result<(), &'static str> {
-        self.to_room.send(message).await.map_err(|_| "the document was closed")
+    /// A closed document takes no messages. The writer then still sends its last ones, and ends the link.
+    async fn forward(&mut self, message: FromServer) {
+        let _ = self.to_room.send(message).await;
     }
+}
 
-    async fn handle(&mut self, message: ToServer) -> Result<(), &'static str> {
+/// Sends the messages of the room until the connection is gone. Returns the reason.
+async fn write(
+    mut sink: SplitSink<Socket, Frame>,
+    mut from_room: mpsc::Receiver<ToServer>,
+    sent: &Mutex<Sent>,
+) -> &'static str {
+    while let Some(message) = from_room.recv().await {
         let message = match &message {
             ToServer::Ask(known) => Message::SyncStep1(&known.encode()).encode(),
             ToServer::Update { number, update } => {
-                self.sent.push(*number);
+                sent.lock().push(*number);
                 Message::Update(update).encode()
             }
             ToServer::Answer(update) => Message::SyncStep2(update).encode(),
             ToServer::Presence(update) => Message::Awareness(update).encode(),
         };
-        self.send(Frame::Binary(message.into())).await
-    }
-
-    async fn send(&mut self, frame: Frame) -> Result<(), &'static str> {
-        match timeout(SEND_DEADLINE, self.sink.send(frame)).await {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) => Err("it was closed"),
-            Err(_) => Err("the server takes nothing"),
+        match timeout(SEND_DEADLINE, sink.send(Frame::Binary(message.into()))).await {
+            Ok(Ok(())) => {}
+            Ok(Err(_)) => return "it was closed",
+            Err(_) => return "the server takes nothing",
         }
     }
+    let _ = timeout(LINK_CLOSE_DEADLINE, sink.close()).await;
+    "the document was closed"
 }
 
 #[cfg(test)]
@@ -301,7 +295,7 @@ mod tests {
             let authority = listener.local_addr().unwrap().to_string();
             let document = "notes".parse().unwrap();
             let server = async { serve(listener.accept().await.unwrap().0).await };
-            tokio::join!(connect(&authority, None, None, &document), server).0
+            tokio::join!(connect(&authority, "", None, None, &document), server).0
         });
         (runtime, link)
     }
@@ -371,7 +365,7 @@ mod tests {
                         Err(_) => false,
                     }
                 };
-                tokio::join!(connect(&authority, Some(&encryption), None, &document), server)
+                tokio::join!(connect(&authority, "", Some(&encryption), None, &document), server)
             });
             assert!(link.0.is_ok() == is_believed && link.1 == is_believed, "{link:?}");
             if let Err(LinkError::Refused(why)) = link.0 {

@@ -321,7 +321,8 @@ impl Driver {
             }
             Err(error) => {
                 tracing::info!(%error, "no link");
-                self.attempt_at = Instant::now() + self.backoff.next_wait();
+                // An attempt that got no answer has waited long enough.
+                self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_wait());
                 self.room.link_down(self.now_ms());
                 match error {
                     LinkError::Unreachable(_) => self.room.set_trouble(None),

@@ -3,6 +3,7 @@
 import { documentPath } from '../address'
 import { request, requestText, type DocumentInfo } from '../api'
 import { save, saveFile } from '../files'
+import type { Role } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
@@ -25,6 +26,14 @@ export function askToDelete ({ id, title }: DocumentInfo, done: () => void): voi
     done()
   }
   openDialog(words.deleteQuestion(title), [h('p', {}, words.deleteHint)], { label: words.delete, isDangerous: true, run })
+}
+
+/** Entries of a menu that change a whole document, as far as the service allows this role to. */
+export function changes (role: Role, rename: () => void, remove: () => void): MenuItem[] {
+  const items: MenuItem[] = []
+  if (role !== 'read') items.push({ label: words.rename, icon: 'write', run: rename })
+  if (role === 'admin') items.push({ label: words.delete, icon: 'trash', isDangerous: true, run: remove })
+  return items
 }
 
 /** Entries of a menu that save a document as a file. */

@@ -1,9 +1,10 @@
 // The page of a document: its title, the people in it, and the text or sheet between header and status line.
 
 import { access, type Access } from '../access'
-import { documentPath, pagePath } from '../address'
-import { RequestError, request, type DocumentInfo } from '../api'
-import { session, type Session } from '../session'
+import { LIST_PATH, documentPath, pagePath } from '../address'
+import { RequestError, isAway, request, type DocumentInfo } from '../api'
+import { reachable } from '../reach'
+import { session, type Role, type Session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { keep, recall } from '../storage'
 import { openDialog } from '../ui/dialog'
@@ -11,7 +12,7 @@ import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { menuButton } from '../ui/menu'
 import { words } from '../words'
-import { askToDelete, create, downloads, rename } from './actions'
+import { askToDelete, changes, create, downloads, rename } from './actions'
 import { Keyboard } from './keyboard'
 import { People } from './people'
 import { StatusLine, isOnlyHere } from './status'
@@ -19,29 +20,23 @@ import { StatusLine, isOnlyHere } from './status'
 /** Time between two looks at the title, which others may change. */
 const TITLE_EVERY_MS = 15_000
 
+/** Pause before a document that could not be reached is asked for again. */
+const AGAIN_AFTER_MS = 1_000
+
 /** Set by the list when it has made a document. Its title is the first thing to write. */
 export const NEW = 'new'
 
 /** Shows the document with this id. */
 export async function showDocument (id: string): Promise<void> {
   const main = h('main', { class: 'document' }, h('p', { class: 'empty quiet' }, words.opening))
-  const back = h('a', { class: 'plain back', href: '/', 'aria-label': words.allDocuments, title: words.allDocuments }, icon('back'))
+  const back = h('a', { class: 'plain back', href: LIST_PATH, 'aria-label': words.allDocuments, title: words.allDocuments }, icon('back'))
   const header = h('header', { class: 'bar' }, back, h('span', { class: 'title' }, id))
   fill(document.body, header, main)
   document.title = id
   const keyboard = new Keyboard()
-  let rights: Access
-  let info: DocumentInfo
-  try {
-    const ask = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
-    const [found, first] = await Promise.all([access(id), ask().catch(() => null)])
-    rights = found
-    // The first question may have gone out with a token that has ended.
-    info = first ?? await ask()
-  } catch (error) {
-    keyboard.close()
-    return showFailure(main, id, error as RequestError)
-  }
+  const found = await find(main, id)
+  if (found === null) return keyboard.close()
+  const { rights, info } = found
   const status = new StatusLine()
   const me = session(id, rights, change => status.report(change))
   const people = new People(me)
@@ -54,17 +49,7 @@ export async function showDocument (id: string): Promise<void> {
     ...downloads(info),
     // A sheet prepares its paper itself.
     { label: words.print, icon: 'print', run: () => { if (root.dispatchEvent(new Event('printing', { cancelable: true }))) print() } },
-    ...me.canWrite
-      ? [
-          { label: words.rename, icon: 'write' as const, run: () => choose(title) },
-          {
-            label: words.delete,
-            icon: 'trash' as const,
-            isDangerous: true,
-            run: () => askToDelete(info, () => location.assign('/'))
-          }
-        ]
-      : []
+    ...changes(status.status.connection === 'ended' ? 'read' : rights.role, () => choose(title), () => askToDelete(info, () => location.assign(LIST_PATH)))
   ])
   fill(header, back, h('h1', { class: 'title' }, title), people.button, share, menu)
   fill(main, status.banner, root)
@@ -77,6 +62,27 @@ export async function showDocument (id: string): Promise<void> {
   }
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
   kind.open(root, info, me)
+}
+
+/** Asks for a document and the right to it, until the service answers. Shows why if there is no such document or right. */
+async function find (main: HTMLElement, id: string): Promise<{ rights: Access, info: DocumentInfo } | null> {
+  const ask = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
+  while (true) {
+    let role: Role = 'read'
+    try {
+      const first = ask()
+      void first.catch(() => {})
+      const rights = await access(id)
+      role = rights.role
+      // The first question may have gone out with a token that has ended.
+      return { rights, info: await first.catch(async (error: unknown) => { if (isAway(error)) throw error; return await ask() }) }
+    } catch (error) {
+      showFailure(main, id, error as RequestError, role)
+      if (!isAway(error)) return null
+    }
+    await new Promise(resolve => setTimeout(resolve, AGAIN_AFTER_MS))
+    await reachable()
+  }
 }
 
 /** Puts the keyboard into a field, so that the next letter replaces its text. */
@@ -126,9 +132,9 @@ function titleField (info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLI
   return field
 }
 
-function showFailure (main: HTMLElement, id: string, error: RequestError): void {
+function showFailure (main: HTMLElement, id: string, error: RequestError, role: Role): void {
   const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, words.tryAgain)
-  if (error.status !== 404) {
+  if (error.status !== 404 || role === 'read') {
     return fill(main, h('div', { class: 'empty', role: 'alert' }, h('h1', {}, words.notOpened), h('p', {}, error.message), again))
   }
   const problem = h('p', { class: 'error', role: 'alert', hidden: true })

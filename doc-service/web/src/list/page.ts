@@ -2,13 +2,14 @@
 
 import { access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { RequestError, request, type DocumentInfo } from '../api'
+import { RequestError, WAIT_MS, request, type DocumentInfo } from '../api'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
+import { reachable } from '../reach'
 import type { Role } from '../session'
 import { HAS_EDITS, keep, recall } from '../storage'
-import { invitedTo } from '../tokens'
+import { invitedTo, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -18,11 +19,17 @@ import { Row } from './row'
 /** Time between two reads of the list, as in the window. */
 const READ_EVERY_MS = 4_000
 
+/** Time after a letter in the search field before the service is asked. */
+const SEARCH_AFTER_MS = 200
+
 /** Most documents that the service tells at once. */
 const PAGE = 1_000
 
 /** Most documents that are shown to a person without a right to the list. */
 const INVITED_MAX = 50
+
+/** The first documents of the list, or of those that a search finds. */
+interface Listing { search: string, documents: DocumentInfo[], isWhole: boolean }
 
 /** Shows the list, and keeps it new. */
 export function showList (): void {
@@ -31,7 +38,7 @@ export function showList (): void {
 
 class List {
   private readonly search = h('input', {
-    type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off', oninput: () => this.filter()
+    type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off', oninput: () => this.searchSoon()
   })
 
   private readonly rows = h('ul', { class: 'rows', role: 'list', 'aria-label': words.documents, onkeydown: event => this.walk(event) })
@@ -45,6 +52,10 @@ class List {
 
   private readonly known = new Map<string, Row>()
   private pages = 1
+  private recent: Listing | null = null
+  /** The answer to the last search. It may have documents that are too old for `recent`. */
+  private found: Listing | null = null
+  private searchTimer: ReturnType<typeof setTimeout> | undefined
   private role: Role = 'read'
   private isReading = false
   /** True if this person may not see the list. Another token comes only with another visit. */
@@ -76,17 +87,12 @@ class List {
     this.isReading = true
     try {
       if (this.making.hidden) this.role = (await access()).role
-      const documents: DocumentInfo[] = []
-      let isWhole = false
-      for (let page = 0; page < this.pages && !isWhole; page++) {
-        const part = await request<{ documents: DocumentInfo[] }>('GET', `/documents?limit=${PAGE}&offset=${page * PAGE}`)
-        documents.push(...part.documents)
-        isWhole = part.documents.length < PAGE
-      }
+      this.recent = await this.listing('')
       this.trouble.hidden = true
-      this.older.hidden = isWhole
       this.making.hidden = this.role === 'read'
-      this.show(documents)
+      this.show()
+      // A search that has failed is tried again.
+      if (this.found?.search !== this.wanted && this.searchTimer === undefined) this.searchSoon()
     } catch (error) {
       await this.showTrouble(error as RequestError)
     } finally {
@@ -94,7 +100,55 @@ class List {
     }
   }
 
-  private show (documents: DocumentInfo[]): void {
+  private async listing (search: string): Promise<Listing> {
+    const listing: Listing = { search, documents: [], isWhole: false }
+    const options = search === '' ? {} : { wait: WAIT_MS.work }
+    for (let page = 0; page < this.pages && !listing.isWhole; page++) {
+      const path = `/documents?search=${encodeURIComponent(search)}&limit=${PAGE}&offset=${page * PAGE}`
+      const { documents } = await request<{ documents: DocumentInfo[] }>('GET', path, options)
+      listing.documents.push(...documents)
+      listing.isWhole = documents.length < PAGE
+    }
+    return listing
+  }
+
+  private get wanted (): string {
+    return this.search.value.trim()
+  }
+
+  /** Shows at once what is found among the known documents. The service searches all of them. */
+  private searchSoon (): void {
+    clearTimeout(this.searchTimer)
+    const search = this.wanted
+    const timer = setTimeout(() => {
+      void this.listing(search).then(found => {
+        if (this.searchTimer !== timer) return
+        this.found = found
+        this.show()
+      }, async (error: RequestError) => await this.showTrouble(error))
+        .finally(() => { if (this.searchTimer === timer) this.searchTimer = undefined })
+    }, SEARCH_AFTER_MS)
+    this.searchTimer = timer
+    if (search === '' || this.isRefused) {
+      clearTimeout(timer)
+      this.searchTimer = undefined
+      this.found = null
+    }
+    this.show()
+  }
+
+  /** Reads everything that is shown again. */
+  private readonly refresh = async (): Promise<void> => {
+    this.searchSoon()
+    await this.read()
+  }
+
+  private show (): void {
+    if (this.recent === null || this.isRefused) return
+    const documents = [...this.recent.documents]
+    const ids = new Set(documents.map(({ id }) => id))
+    if (!this.recent.isWhole) documents.push(...this.found?.documents.filter(({ id }) => !ids.has(id)) ?? [])
+    const token = tokenFor()
     const now = Date.now()
     const gone = new Set(this.known.keys())
     let before: Element | null = null
@@ -102,7 +156,9 @@ class List {
       gone.delete(info.id)
       let row = this.known.get(info.id)
       if (row === undefined) {
-        row = new Row(info, this.role !== 'read', this.read)
+        // The menu offers what the list's token allows. A link to this document may allow less.
+        if (token !== null) useToken(info.id, token, [])
+        row = new Row(info, this.role, this.refresh)
         this.known.set(info.id, row)
       }
       row.show(info, now)
@@ -125,17 +181,20 @@ class List {
   }
 
   private filter (): void {
-    const wanted = plain(this.search.value.trim())
+    const wanted = plain(this.wanted)
+    const answer = [this.recent, this.found].find(listing => listing?.search === this.wanted)
+    const answered = new Set(answer?.documents.map(({ id }) => id))
+    this.older.hidden = answer?.isWhole ?? true
     let found = 0
     for (const row of this.known.values()) {
-      const isFound = plain(row.info.title).includes(wanted)
+      const isFound = answered.has(row.info.id) || plain(row.info.title).includes(wanted)
       row.element.hidden = !isFound
       found += Number(isFound)
     }
     this.note.hidden = found > 0
     this.rows.hidden = found === 0
     if (found > 0) return
-    if (this.known.size > 0) return say(this.note, words.nothingFound(this.search.value.trim()))
+    if (this.known.size > 0) return say(this.note, answer === undefined ? words.searching : words.nothingFound(this.wanted))
     if (this.note.querySelector('h2') !== null) return
     fill(this.note, icon('text'), h('h2', {}, words.noDocuments), this.role !== 'read' && h('p', {}, words.noDocumentsHint))
   }
@@ -147,6 +206,7 @@ class List {
       this.trouble.hidden = false
       if (!this.trouble.textContent?.startsWith(error.message)) fill(this.trouble, h('span', {}, error.message), again)
       if (this.known.size === 0) fill(this.note)
+      if (error.status === 0) void reachable().then(this.read)
       return
     }
     this.isRefused = true
@@ -156,7 +216,7 @@ class List {
 
   private showOlder (): void {
     this.pages++
-    void this.read()
+    void this.refresh()
   }
 
   private make (kind: DocumentInfo['kind']): void {

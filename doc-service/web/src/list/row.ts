@@ -2,7 +2,8 @@
 
 import { pagePath } from '../address'
 import type { DocumentInfo } from '../api'
-import { askToDelete, downloads, rename } from '../document/actions'
+import { askToDelete, changes, downloads, rename } from '../document/actions'
+import type { Role } from '../session'
 import { askForText } from '../ui/dialog'
 import { h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -18,7 +19,7 @@ export class Row {
   private readonly time = h('time', { onpointerenter: () => { this.time.title = exactly(this.info.modified) } })
 
   /** `changed` is called when the document was renamed or deleted here. */
-  constructor (public info: DocumentInfo, private readonly canWrite: boolean, private readonly changed: () => Promise<void>) {
+  constructor (public info: DocumentInfo, private readonly role: Role, private readonly changed: () => Promise<void>) {
     const kind = info.kind === 'sheet' ? words.sheet : words.text
     const link = h('a', { href: pagePath(info.id) },
       icon(info.kind), this.title, h('span', { class: 'unseen' }, `, ${kind}, `), this.time)
@@ -43,10 +44,7 @@ export class Row {
       await rename(info, title)
       await changed()
     }
-    const change: MenuItem[] = [
-      { label: words.rename, icon: 'write', run: () => askForText(words.renameTitle, words.title, info.title, words.rename, done) },
-      { label: words.delete, icon: 'trash', isDangerous: true, run: () => askToDelete(info, () => { void changed() }) }
-    ]
-    return [...downloads(info), ...this.canWrite ? change : []]
+    const askToRename = (): void => askForText(words.renameTitle, words.title, info.title, words.rename, done)
+    return [...downloads(info), ...changes(this.role, askToRename, () => askToDelete(info, () => { void changed() }))]
   }
 }

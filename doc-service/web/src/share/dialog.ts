@@ -1,7 +1,7 @@
 // Sharing a document: its address, or links with a right and an end, and the list of those links.
 
 import type { Access } from '../access'
-import { inPath, pagePath } from '../address'
+import { ROOT, inPath, pagePath } from '../address'
 import { request, type DocumentInfo } from '../api'
 import type { Role } from '../session'
 import { tokenFor } from '../tokens'
@@ -71,7 +71,7 @@ class Links {
   private async make (): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
     const link = await request<SharedLink & { address: string }>('POST', this.path, { body, document: this.info.id })
-    fill(this.made, copyField(words.address, new URL(link.address, location.origin).href), h('p', { class: 'hint' }, words.onlyOnce))
+    fill(this.made, copyField(words.address, location.origin + ROOT + link.address), h('p', { class: 'hint' }, words.onlyOnce))
     await this.read()
   }
 

@@ -2,12 +2,14 @@
 
 import { inPath, socketAddress } from '../address'
 import { reasonToClose, reasonToWait } from '../document/closing'
+import { randomId } from '../random'
 import type { Session } from '../session'
+import { Socket } from '../socket'
 import type { Action, Frame, Question } from './messages'
 
 /** Pauses between two attempts to connect. */
 const RETRY_MS_MIN = 300
-const RETRY_MS_MAX = 10_000
+const RETRY_MS_MAX = 2_000
 
 /** Most actions that wait while there is no connection. */
 const WAITING_MAX = 1_000
@@ -31,7 +33,9 @@ interface Handlers {
 
 /** An open connection. */
 export class SheetLink {
-  private socket: WebSocket | null = null
+  private socket: Socket | null = null
+  /** Tells the service which old connection a new one replaces. */
+  private readonly page = randomId()
   private timer: ReturnType<typeof setTimeout> | undefined
   private pause = RETRY_MS_MIN
   private made = 0
@@ -92,8 +96,8 @@ export class SheetLink {
   private connect (): void {
     this.timer = undefined
     const token = this.session.token
-    const query = token === null ? '' : `?token=${encodeURIComponent(token)}`
-    const socket = new WebSocket(socketAddress(`/sheets/${inPath(this.document)}${query}`))
+    const query = token === null ? '' : `&token=${encodeURIComponent(token)}`
+    const socket = new Socket(socketAddress(`/sheets/${inPath(this.document)}?pulse=1&page=${this.page}${query}`))
     this.socket = socket
     socket.onopen = () => {
       this.on.connected()

@@ -11,6 +11,7 @@ import * as Y from 'yjs'
 import { inPath, socketAddress } from '../address'
 import { reasonToClose, reasonToWait } from '../document/closing'
 import type { Session } from '../session'
+import { Socket } from '../socket'
 import { Journal } from './journal'
 
 /** Numbers of messages and of their kinds. */
@@ -53,10 +54,10 @@ export class Link {
 
   constructor (document: string, private readonly session: Session) {
     this.journal = new Journal(document, () => session.report({ kept: false }))
-    const params: Record<string, string> = { saved: '1' }
+    const params: Record<string, string> = { saved: '1', pulse: '1' }
     if (session.token !== null) params.token = session.token
     const provider = new WebsocketProvider(socketAddress('/ws'), inPath(document), this.doc, {
-      params, connect: false, disableBc: true
+      params, connect: false, disableBc: true, WebSocketPolyfill: Socket as unknown as typeof WebSocket
     })
     this.provider = provider
     this.synced = new Promise(resolve => provider.once('sync', () => resolve()))
@@ -114,6 +115,9 @@ export class Link {
     this.sent = []
     this.savedUpdates = 0
     this.hasCaughtUp = this.unsaved === 0
+    // The provider gives up after 30 s without a whole message. On a slow line, one message may take longer.
+    const socket = this.provider.ws as unknown as Socket
+    socket.onpart = () => { this.provider.wsLastMessageReceived = Date.now() }
     // With its old clock, the others would take this person for gone.
     const { awareness } = this.provider
     awareness.setLocalState(awareness.getLocalState())

@@ -20,6 +20,7 @@ export const en = {
   sheet: 'spreadsheet',
   noDocuments: 'No documents yet',
   noDocumentsHint: 'Begin with a text or a sheet. Everybody who opens its address can write along.',
+  searching: 'Searching…',
   nothingFound: (wanted: string) => `No document is called “${wanted}”.`,
   showOlder: 'Show older documents',
   noList: 'You have no access to the list of documents',

@@ -20,6 +20,7 @@ export const es: Words = {
   sheet: 'hoja de cálculo',
   noDocuments: 'Todavía no hay documentos',
   noDocumentsHint: 'Empieza con un texto o una hoja. Quien abra su dirección puede escribir contigo.',
+  searching: 'Buscando…',
   nothingFound: wanted => `Ningún documento se llama «${wanted}».`,
   showOlder: 'Mostrar documentos más antiguos',
   noList: 'No tienes acceso a la lista de documentos',

@@ -2,18 +2,21 @@
 //!
 //! # Layout
 //!
-//! - [`meta`]: metadata of one document.
+//! - [`meta`]: metadata of one document. [`search`]: finds documents by their titles.
 
 use super::{Client, ClientError, Command};
 use crate::document::Kind;
+use crate::limits::DOCUMENTS_LISTED_MAX;
 use crate::names::{DocumentId, workspace_key};
 use crate::resp::Value;
 use crate::rt::time::{Duration, now_ms};
 
 pub mod meta;
+pub mod search;
 
 use meta::LAST_FIELD;
 pub use meta::{Found, Meta, SCHEMA};
+pub use search::Search;
 
 /// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
 /// not bring the document back.
@@ -68,12 +71,53 @@ impl Catalog {
         let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
             return Ok(Vec::new());
         };
+        self.existing(&self.ids(workspace, offset, last).await?).await
+    }
+
+    /// Lists like [`Catalog::list`], but only the documents that a search finds. It reads every title of the
+    /// workspace until it has enough.
+    ///
+    /// # Errors
+    /// The cluster cannot be asked.
+    pub async fn search(
+        &self,
+        workspace: &str,
+        search: &Search,
+        offset: usize,
+        limit: usize,
+    ) -> Result<Vec<Meta>, ClientError> {
+        if search.is_empty() {
+            return self.list(workspace, offset, limit).await;
+        }
+        // All ids come in one answer. Between two answers, an edit could move a document past the search.
+        let ids = self.ids(workspace, 0, usize::MAX).await?;
+        let (mut documents, mut skipped) = (Vec::new(), 0);
+        for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
+            for meta in self.existing(ids).await?.into_iter().filter(|meta| search.finds(&meta.title)) {
+                if skipped < offset {
+                    skipped += 1;
+                } else if documents.len() < limit {
+                    documents.push(meta);
+                }
+            }
+            if documents.len() == limit {
+                break;
+            }
+        }
+        Ok(documents)
+    }
+
+    /// The ids from one place in the list to another, both included.
+    async fn ids(&self, workspace: &str, first: usize, last: usize) -> Result<Vec<DocumentId>, ClientError> {
         let range = Command::new("ZREVRANGE")
             .key(workspace_key(workspace))
-            .arg(offset.to_string())
+            .arg(first.to_string())
             .arg(last.min(i64::MAX as usize).to_string());
         let ids = self.client.call(range).await?.into_elements().unwrap_or_default();
-        let ids: Vec<DocumentId> = ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect();
+        Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
+    }
+
+    async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
         // Each document has its own slot. The client pipelines the commands for one node.
         let found = futures_util::future::join_all(ids.iter().map(|id| self.find(id))).await;
         let mut documents = Vec::with_capacity(found.len());
