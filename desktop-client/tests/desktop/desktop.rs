@@ -15,13 +15,21 @@ const SECRET: &str = "secret";
 /// Servers, display and bus of one test. Fields are dropped from the top, so each program ends before those
 /// that it needs.
 pub(crate) struct Desktop {
-    display: String,
-    bus: String,
-    _bus: Process,
-    _screen: Process,
+    screen: Screen,
     pub(crate) service: Service,
     pub(crate) cluster: Cluster,
     folder: TempFolder,
+}
+
+/// A display with its session bus.
+pub(crate) struct Screen {
+    display: String,
+    bus: String,
+    folder: PathBuf,
+    /// The file that windows see as `/etc/hosts`.
+    hosts: Option<PathBuf>,
+    _bus: Process,
+    _screen: Process,
 }
 
 /// Somebody who types without a pause. Dropping this value stops the typing in the middle of a word.
@@ -56,9 +64,7 @@ impl Desktop {
     fn with(folder: TempFolder, options: &[&str]) -> Desktop {
         let cluster = Cluster::ours(3, 0);
         let service = Service::start_on(&cluster.url(), folder.path(), options);
-        let (screen, display) = screen(folder.path());
-        let (bus_process, bus) = bus(folder.path(), &display);
-        Desktop { display, bus, _bus: bus_process, _screen: screen, service, cluster, folder }
+        Desktop { screen: Screen::new(folder.path()), service, cluster, folder }
     }
 
     /// Opens a window on a text, through the service.
@@ -104,18 +110,7 @@ impl Desktop {
 
     /// Opens a window with these arguments.
     pub(crate) fn open(&self, arguments: &[&str], person: &str) -> Window {
-        let state = self.folder.path().join(format!("state-{person}"));
-        let log = self.folder.path().join(format!("window-{person}.log"));
-        let arguments = [&["--name", person], arguments].concat();
-        let process = Process::spawn_with(&binary::ours(binary::DESKTOP), &arguments, &log, |command| {
-            prepared(command, self.folder.path(), &self.display, &self.bus)
-                .env("GTK_IM_MODULE", "gtk-im-context-simple")
-                .env("XDG_STATE_HOME", state)
-                .env("RUSTIDOCS_LOG", "info")
-        });
-        let window = Window { process, display: self.display.clone(), bus: self.bus.clone() };
-        wait::until(&format!("{person}'s window is open"), || window.x11_id().is_some());
-        window
+        self.screen.open(arguments, person)
     }
 
     /// Begins to type this number of words into each of these windows, one word into each in turn. `word`
@@ -153,9 +148,47 @@ impl Desktop {
         }
         let log = self.folder.path().join("typing.log");
         let process = Process::spawn_with(&binary::installed("xdotool"), &chain, &log, |command| {
-            command.env("DISPLAY", &self.display)
+            command.env("DISPLAY", &self.screen.display)
         });
-        Typist { process, display: self.display.clone(), letters }
+        Typist { process, display: self.screen.display.clone(), letters }
+    }
+}
+
+impl Screen {
+    /// An empty screen. Logs and the files of windows lie in `folder`.
+    pub(crate) fn new(folder: &Path) -> Screen {
+        let (screen, display) = screen(folder);
+        let (bus_process, bus) = bus(folder, &display);
+        Screen { display, bus, folder: folder.to_owned(), hosts: None, _bus: bus_process, _screen: screen }
+    }
+
+    /// Makes windows find this machine under a host name. Only root may do this.
+    pub(crate) fn knowing(mut self, name: &str) -> Screen {
+        let hosts = self.folder.join("hosts");
+        std::fs::write(&hosts, format!("127.0.0.1 localhost {name}\n")).expect("a file");
+        self.hosts = Some(hosts);
+        self
+    }
+
+    /// Opens a window with these arguments.
+    pub(crate) fn open(&self, arguments: &[&str], person: &str) -> Window {
+        let state = self.folder.join(format!("state-{person}"));
+        let log = self.folder.join(format!("window-{person}.log"));
+        let mut words = vec![binary::ours(binary::DESKTOP)];
+        words.extend([&["--name", person], arguments].concat().into_iter().map(PathBuf::from));
+        if let Some(hosts) = &self.hosts {
+            let mount = ["unshare", "--mount", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#];
+            words.splice(..0, mount.map(PathBuf::from).into_iter().chain([hosts.clone()]));
+        }
+        let process = Process::spawn_with(&words[0], &words[1..], &log, |command| {
+            prepared(command, &self.folder, &self.display, &self.bus)
+                .env("GTK_IM_MODULE", "gtk-im-context-simple")
+                .env("XDG_STATE_HOME", state)
+                .env("RUSTIDOCS_LOG", "info")
+        });
+        let window = Window { process, display: self.display.clone(), bus: self.bus.clone() };
+        wait::until(&format!("{person}'s window is open"), || window.x11_id().is_some());
+        window
     }
 }
 

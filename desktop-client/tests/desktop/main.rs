@@ -11,6 +11,7 @@
 //! - [`outages`]: services and windows that stop or die. [`kills`]: everything is killed at once.
 //! - [`documents`]: the list of documents. [`sharing`]: links, and people who may only read.
 //! - [`browsers`]: people in browsers, who write with somebody at a window.
+//! - [`hosting`]: people on other machines, at a service that is hosted as the guide says.
 //! - [`other_editors`]: documents that other editors keep in a form of their own.
 //! - [`start`]: windows that cannot be opened.
 //! - [`snapshots`]: the document service saves edits that are made by RESP.
@@ -22,6 +23,7 @@ mod budget;
 mod composing;
 mod desktop;
 mod documents;
+mod hosting;
 mod invoice;
 mod kills;
 mod other_editors;

@@ -71,7 +71,11 @@ pub async fn upgrade(
             Ok(asked) => asked,
             Err(error) => return turn_away(socket, &service, error).await,
         };
-        let wishes = Wishes { saved: query.saved == Switch::On, access: query.access == Switch::On, pulse: Pulse::of(query.pulse == Switch::On) };
+        let wishes = Wishes {
+            saved: query.saved == Switch::On,
+            access: query.access == Switch::On,
+            pulse: Pulse::of(query.pulse == Switch::On),
+        };
         match enter(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
             Ok(standing) => socket::serve(socket, &incoming, service, standing, wishes).await,
             Err(reason) => socket::turn_away(socket, &service, &reason).await,

@@ -1,0 +1,141 @@
+//! The service as `docs/HOSTING.md` hosts it, and people on other machines. They reach it by a name, over
+//! plain http, on a line that takes 100 ms there and back (`doc-service/tests/node/line.mjs`).
+//!
+//! # Layout
+//!
+//! - [`guide`]: runs the commands of the page.
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+
+use serde_json::json;
+use shared::testing::{Script, TempFolder, wait};
+
+use crate::desktop::Screen;
+
+mod guide;
+
+use guide::{Servers, commands};
+
+/// The name of the service in the guide.
+const NAME: &str = "docs.example";
+
+const OFFLINE: &str = "You are offline. Your edits are kept and will merge when the connection is back.";
+
+#[test]
+fn people_on_other_machines_write_together_on_a_line_that_goes_silent() {
+    let Some(servers) = Servers::new(1) else { return };
+    let ([start], [invite]) = (commands("Start"), commands("Let people in"));
+    // `script` gives it a terminal.
+    let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
+    let first_link = wait::until_some("the first link is printed", || {
+        let log = service.log();
+        let link = log.split_inclusive('\n').find(|line| line.contains("/#") && line.ends_with('\n'));
+        link.map(|link| link.trim().replace("127.0.0.1", NAME))
+    });
+    Team::new(servers.address(8080)).works(&first_link, &servers.run(&invite));
+}
+
+#[test]
+fn they_do_so_behind_nginx_under_a_path() {
+    let Some(servers) = Servers::new(1) else { return };
+    let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Let people in"));
+    let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
+    // The address without its last slash leads to the list too.
+    let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
+    Team::new(servers.address(80)).works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
+    let help = request(servers.address(80), "GET /docs/help", "", "");
+    assert!(help.contains("ws://docs.example/docs/ws"), "{help}");
+}
+
+#[test]
+fn a_second_machine_takes_its_share_of_the_documents() {
+    let Some(servers) = Servers::new(2) else { return };
+    let ([start], [invite]) = (commands("Start"), commands("Let people in"));
+    let mut alone = servers.serve(0, &start);
+    let link = servers.run(&invite);
+    let (_, token) = link.split_once('#').expect("a token");
+    let ask = |what: &str, body: &str| request(servers.address(8080), what, token, body);
+    let names = ["notes", "plan", "budget", "minutes"];
+    for name in names {
+        ask("POST /documents", &json!({ "kind": "text", "id": name }).to_string());
+    }
+    alone.terminate();
+
+    let settings = fs::read_to_string(servers.data(0).join("node.conf")).expect("the settings");
+    fs::write(servers.data(1).join("node.conf"), &settings).expect("a copy");
+    let password = settings.lines().find_map(|line| line.strip_prefix("requirepass ")).expect("a password");
+    let [first, service, second, rebalance] =
+        commands("Grow").map(|command| command.replace("=PASSWORD", &format!("={password}")));
+    let _running = [servers.serve(0, &first), servers.serve(0, &service), servers.serve(1, &second)];
+    servers.run(&rebalance);
+
+    let keys =
+        servers.run(&format!("REDISCLI_AUTH={password} redis-cli -h 10.0.0.2 -p 7000 KEYS 'doc:*:meta'"));
+    assert!(keys.contains("doc:"), "{keys}");
+    let list = ask("GET /documents", "");
+    assert!(names.iter().all(|name| list.contains(name)), "{list}");
+}
+
+/// Sends a request such as `GET /help`. Returns the answer, which must be a success.
+fn request(address: SocketAddr, what: &str, token: &str, body: &str) -> String {
+    let mut stream = TcpStream::connect(address).expect("a connection");
+    stream.set_read_timeout(Some(wait::TIMEOUT)).expect("a time limit");
+    let head = format!("host: {NAME}\r\nauthorization: Bearer {token}\r\ncontent-type: application/json");
+    write!(stream, "{what} HTTP/1.0\r\n{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
+        .expect("a request");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("an answer");
+    assert!(answer.split(' ').nth(1).is_some_and(|status| status.starts_with('2')), "{what}: {answer}");
+    answer
+}
+
+/// Ana at a desktop and Cleo on a phone, both in Chromium, and Ben at windows.
+struct Team {
+    pages: Script,
+    screen: Screen,
+    _folder: TempFolder,
+}
+
+impl Team {
+    fn new(service: SocketAddr) -> Team {
+        let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
+        let pages = Script::run(&scripts, &["hosting.mjs", &service.to_string()], "");
+        let folder = TempFolder::new("team");
+        Team { pages, screen: Screen::new(folder.path()).knowing(NAME), _folder: folder }
+    }
+
+    /// The whole story. Ana may do everything, and Ben may write in all documents.
+    fn works(&mut self, anas_link: &str, bens_link: &str) {
+        let links = self.pages.ask("begin", json!({ "ana": anas_link, "ben": bens_link }));
+        let link = |name: &str| links[name].as_str().expect("a link");
+        let text = self.screen.open(&[link("text")], "Ben");
+        let sheet =
+            self.screen.open(&["--server", link("list"), "--kind", "sheet", link("sheetId")], "Ben-2");
+        text.wait_text("Ana Cleo");
+        text.presses(&["ctrl+End"]);
+        text.types(" Ben");
+        sheet.wait_for("the sheet", |sight| sight.sheet().is_some_and(|words| words.starts_with("A1: 6")));
+        sheet.goes_to("C1");
+        sheet.types("=A1*B1");
+        sheet.presses(&["Return"]);
+        self.pages.ask("show", json!({ "text": "Ana Cleo Ben", "cells": { "C1": "42" } }));
+
+        self.pages.ask("goSilent", json!({}));
+        text.wait_says(OFFLINE);
+        text.types(" offline");
+        sheet.wait_says(OFFLINE);
+        sheet.types("offline");
+        sheet.presses(&["Return"]);
+        let merged = "Still Ana Cleo Ben offline";
+        self.pages.ask("comeBack", json!({ "text": merged, "cells": { "C1": "56", "C2": "offline" } }));
+        text.wait_text(merged);
+        for window in [&text, &sheet] {
+            window.wait_says("All changes saved");
+        }
+        self.pages.ask("walkAround", json!({}));
+        assert_eq!(self.pages.ask("faults", json!({})), json!([]));
+    }
+}

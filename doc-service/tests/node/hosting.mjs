@@ -1,0 +1,142 @@
+// Ana at a desktop and Cleo on a phone, who use a service that is hosted as docs/HOSTING.md says. A test controls
+// them: see `chromium.mjs`.
+//
+//   node hosting.mjs HOST:PORT
+
+import assert from 'node:assert/strict'
+import { cell, goTo, shows } from './cells.mjs'
+import { clipboard, faults, line, person, saved, serve, until } from './chromium.mjs'
+
+/** Longest time until a silent line is noticed, and until everything is back after it. */
+const NOTICED_MS_MAX = 10_000
+
+const ana = { text: await person('Ana') }
+const cleo = { text: await person('Cleo', { viewport: { width: 390, height: 780 }, hasTouch: true, isMobile: true }) }
+const ben = await person('Ben')
+for (const somebody of [ana, cleo]) somebody.sheet = await somebody.text.context().newPage()
+const pages = [ana.text, ana.sheet, cleo.text, cleo.sheet]
+
+/** The address of the list of documents. */
+let list
+
+const editor = page => page.locator('.cm-content')
+const text = page => page.locator('.cm-line').evaluateAll(lines => lines.map(line => line.textContent).join('\n'))
+const button = (page, name) => page.getByRole('button', { name, exact: true })
+
+/** The line has a port of its own. */
+const onLine = link => Object.assign(new URL(link), { port: line.port }).href
+
+/** Makes a document from the list, and returns a link that lets others write. */
+async function makeAndShare (page, kind) {
+  await button(page, kind).click()
+  await saved(page)
+  await button(page, 'Share').click()
+  await button(page, 'Make a link').click()
+  await button(page, 'Copy').click()
+  await until('the link is on the clipboard', async () => (await clipboard()).startsWith(`${page.url()}#`) || await clipboard())
+  await page.keyboard.press('Escape')
+  return await clipboard()
+}
+
+async function fill (page, name, content) {
+  await cell(page, name).click()
+  await goTo(page, name)
+  await page.keyboard.type(`${content}\n`)
+}
+
+/** Returns the entries of the menu behind a button. */
+async function menu (page, name) {
+  await button(page, name).click()
+  const entries = await page.getByRole('menuitem').allTextContents()
+  await page.keyboard.press('Escape')
+  return entries
+}
+
+async function inTime (what, work) {
+  const start = performance.now()
+  await work()
+  const took = Math.round(performance.now() - start)
+  console.error(`${what} after ${took} ms`)
+  assert(took <= NOTICED_MS_MAX, `${what} only after ${took} ms`)
+}
+
+const requests = {
+  /** Ana makes a text and a sheet, and lets Cleo in. Returns the addresses for Ben's windows. */
+  async begin (links) {
+    await ana.text.goto(onLine(links.ana))
+    await ana.text.getByRole('heading', { name: 'No documents yet' }).waitFor()
+    list = ana.text.url()
+    const toText = await makeAndShare(ana.text, 'New text')
+    await ana.sheet.goto(list)
+    const toSheet = await makeAndShare(ana.sheet, 'New sheet')
+    await editor(ana.text).click()
+    await ana.text.keyboard.type('Ana')
+    await fill(ana.sheet, 'A1', '6')
+
+    await Promise.all([cleo.text.goto(toText), cleo.sheet.goto(toSheet), ben.goto(onLine(links.ben))])
+    await requests.show({ text: 'Ana', cells: { A1: '6' } })
+    await editor(cleo.text).tap()
+    await cleo.text.keyboard.press('Control+End')
+    await cleo.text.keyboard.type(' Cleo')
+    await fill(cleo.sheet, 'B1', '7')
+    await Promise.all(pages.map(saved))
+    return { text: toText, list: onLine(links.ben), sheetId: ana.sheet.url().split('/').at(-1) }
+  },
+
+  async show ({ text: wanted, cells }) {
+    for (const somebody of [ana, cleo]) {
+      await until(`the text is ${wanted}`, async () => await text(somebody.text) === wanted || await text(somebody.text))
+      for (const [name, value] of Object.entries(cells)) await shows(somebody.sheet, name, value)
+    }
+  },
+
+  /** Nothing arrives any more, not even the end of a connection. People go on writing. */
+  async goSilent () {
+    line.silence()
+    await inTime('silence is shown', async () => {
+      await ana.text.keyboard.press('Control+Home')
+      await ana.text.keyboard.type('Still ')
+      await fill(cleo.sheet, 'B1', '7')
+      await fill(ana.sheet, 'A1', '8')
+      await Promise.all(pages.map(page => page.locator('.banner', { hasText: 'You are offline' }).waitFor()))
+    })
+    await ben.getByText('The server cannot be reached.').waitFor()
+  },
+
+  async comeBack (wanted) {
+    line.restore()
+    await inTime('everything is back', async () => {
+      await requests.show(wanted)
+      await Promise.all([...pages, ben].map(page => page.locator('.banner').waitFor({ state: 'hidden' })))
+    })
+    await Promise.all(pages.map(saved))
+  },
+
+  /** Every way leads to an address of the service, and everybody is offered what they may do. */
+  async walkAround () {
+    const changes = entries => entries.filter(entry => ['Rename', 'Delete'].includes(entry))
+    assert.deepEqual(changes(await menu(ben, 'More about Untitled text')), ['Rename'])
+    assert.deepEqual(changes(await menu(cleo.text, 'More about this document')), ['Rename'])
+    await button(cleo.sheet, 'More about this document').click()
+    await Promise.all([cleo.sheet.waitForEvent('download'), cleo.sheet.getByRole('menuitem', { name: 'Download as CSV' }).click()])
+
+    // Proxies like to tidy up such names.
+    const page = await ana.text.context().newPage()
+    for (const [path, id] of [['plans/2027/été', 'plans/2027/été'], ['a%2F%2Fb%2F..%2Fc', 'a//b/../c']]) {
+      await page.goto(`${list}d/${path}`)
+      await button(page, 'New text').click()
+      await saved(page)
+      assert.equal(await page.getByRole('textbox', { name: 'Title', exact: true }).inputValue(), id)
+    }
+    assert.equal(await page.getByRole('link', { name: 'All documents' }).evaluate(link => link.href), list)
+    await button(page, 'More about this document').click()
+    await page.getByRole('menuitem', { name: 'Delete' }).click()
+    await button(page, 'Delete').click()
+    await page.waitForURL(list)
+    await page.close()
+  },
+
+  faults: () => faults
+}
+
+await serve(requests)
