@@ -175,7 +175,7 @@ mod tests {
             panic!("no window")
         };
         assert_eq!(Ok(options.server), "ws://b".parse(), "the token is for the other server");
-        for line in ["http://a/d/%ZZ#SECRET", "--server http://a/x#SECRET", "--token SECRET! a"] {
+        for line in ["http://a/d/%ZZ#SECRET", "--server http://a:x/#SECRET", "--token SECRET! a"] {
             let error = parsed(line).unwrap_err();
             assert!(!error.contains("SECRET"), "{error}");
         }
