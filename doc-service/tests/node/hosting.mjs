@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
-import { clipboard, faults, line, person, saved, serve, until } from './chromium.mjs'
+import { clipboard, faults, line, person, saved, serve, until, withClipboard } from './chromium.mjs'
 
 /** Longest time until a silent line is noticed, and until everything is back after it. */
 const NOTICED_MS_MAX = 10_000
@@ -18,6 +18,8 @@ const pages = [ana.text, ana.sheet, cleo.text, cleo.sheet]
 
 /** The address of the list of documents. */
 let list
+/** Number of WebSockets before the line became slow. */
+let sockets
 
 const editor = page => page.locator('.cm-content')
 const text = page => page.locator('.cm-line').evaluateAll(lines => lines.map(line => line.textContent).join('\n'))
@@ -107,7 +109,7 @@ const requests = {
     line.restore()
     await inTime('everything is back', async () => {
       await requests.show(wanted)
-      await Promise.all([...pages, ben].map(page => page.locator('.banner').waitFor({ state: 'hidden' })))
+      await Promise.all([...pages, ben].map(page => page.locator('.banner').first().waitFor({ state: 'hidden' })))
     })
     await Promise.all(pages.map(saved))
   },
@@ -134,6 +136,22 @@ const requests = {
     await button(page, 'Delete').click()
     await page.waitForURL(list)
     await page.close()
+  },
+
+  /** One message takes seven seconds to the service, and as long to the others. */
+  async pasteSlowly () {
+    sockets = line.sockets
+    line.bytesPerSecond = 14_000
+    await ana.text.keyboard.press('Control+End')
+    const long = `${'\nA line with fifty letters, and many like it follow'.repeat(2_000)} the end`
+    await withClipboard(text => navigator.clipboard.writeText(text), long)
+    await ana.text.keyboard.press('Control+v')
+    await cleo.text.locator('.summary', { hasText: '20,00' }).waitFor({ state: 'attached', timeout: 60_000 })
+  },
+
+  async stayedConnected () {
+    await saved(ana.text)
+    assert.equal(line.sockets, sockets, 'a slow line was taken for a silent one')
   },
 
   faults: () => faults

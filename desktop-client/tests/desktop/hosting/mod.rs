@@ -13,7 +13,7 @@ use std::path::Path;
 use serde_json::json;
 use shared::testing::{Script, TempFolder, wait};
 
-use crate::desktop::Screen;
+use crate::desktop::{Screen, Window};
 
 mod guide;
 
@@ -25,7 +25,7 @@ const NAME: &str = "docs.example";
 const OFFLINE: &str = "You are offline. Your edits are kept and will merge when the connection is back.";
 
 #[test]
-fn people_on_other_machines_write_together_on_a_line_that_goes_silent() {
+fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() {
     let Some(servers) = Servers::new(1) else { return };
     let ([start], [invite]) = (commands("Start"), commands("Let people in"));
     // `script` gives it a terminal.
@@ -35,7 +35,12 @@ fn people_on_other_machines_write_together_on_a_line_that_goes_silent() {
         let link = log.split_inclusive('\n').find(|line| line.contains("/#") && line.ends_with('\n'));
         link.map(|link| link.trim().replace("127.0.0.1", NAME))
     });
-    Team::new(servers.address(8080)).works(&first_link, &servers.run(&invite));
+    let mut team = Team::new(servers.address(8080));
+    let text = team.works(&first_link, &servers.run(&invite));
+
+    team.pages.ask("pasteSlowly", json!({}));
+    text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
+    team.pages.ask("stayedConnected", json!({}));
 }
 
 #[test]
@@ -107,8 +112,9 @@ impl Team {
         Team { pages, screen: Screen::new(folder.path()).knowing(NAME), _folder: folder }
     }
 
-    /// The whole story. Ana may do everything, and Ben may write in all documents.
-    fn works(&mut self, anas_link: &str, bens_link: &str) {
+    /// The whole story. Ana may do everything, and Ben may write in all documents. Returns his window on the
+    /// text.
+    fn works(&mut self, anas_link: &str, bens_link: &str) -> Window {
         let links = self.pages.ask("begin", json!({ "ana": anas_link, "ben": bens_link }));
         let link = |name: &str| links[name].as_str().expect("a link");
         let text = self.screen.open(&[link("text")], "Ben");
@@ -137,5 +143,6 @@ impl Team {
         }
         self.pages.ask("walkAround", json!({}));
         assert_eq!(self.pages.ask("faults", json!({})), json!([]));
+        text
     }
 }
