@@ -159,7 +159,7 @@ pub const LOG_PAGE_ENTRIES: usize = 4_096;
 
 /// Longest log of a document that a reader accepts, bytes. This is two million edits that no service has
 /// saved.
-pub const LOG_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
+pub const LOG_BYTES_MAX: usize = STATE_BYTES_MAX;
 
 /// Longest document id, bytes.
 pub const DOCUMENT_ID_BYTES_MAX: usize = 200;
@@ -322,8 +322,17 @@ pub const AWARENESS_CLIENTS_MAX: usize = 1_024;
 /// Some programs combine a few.
 pub const CONNECTION_PRESENCES_MAX: usize = 16;
 
-/// Largest document as one Yjs update, bytes. The longest message fits in addition to the earlier content.
+/// Largest document that editors and imports make, as one Yjs update, bytes. The longest message fits in
+/// addition to the earlier content.
 pub const DOCUMENT_BYTES_MAX: usize = 128 * 1024 * 1024;
+
+/// Highest weight of a document that a service accepts, however much memory it has, bytes. A document weighs
+/// at least four times as much as its encoding.
+pub const DOCUMENT_WEIGHT_BYTES_MAX: usize = 8 * DOCUMENT_BYTES_MAX;
+
+/// Longest saved document that is loaded, bytes. It is twice what a service accepts, because two services may
+/// accept edits at the same moment.
+pub const STATE_BYTES_MAX: usize = DOCUMENT_WEIGHT_BYTES_MAX / 2;
 
 /// Highest clock of a client. The merge engine computes lengths and differences of clocks with 32 signed
 /// bits.
@@ -340,9 +349,6 @@ pub const UPDATE_CLIENTS_MAX: usize = 1 << 16;
 /// insert 2,000 times at the same place without seeing each other need 4 million examinations. This takes
 /// less than 0.4 s of processor time (example `replay crowd`, release).
 pub const UPDATE_LOOKS_MAX: usize = 1 << 22;
-
-/// Most blocks of a whole document.
-pub const DOCUMENT_BLOCKS_MAX: usize = 1 << 23;
 
 /// Most updates of a document that wait for an edit they build on. The service publishes over two
 /// connections, so its edits may come in another order. All that it has in flight fits.
@@ -492,7 +498,7 @@ const _: () = assert!(
     "a partition lies in one range"
 );
 const _: () = assert!(MESSAGE_BYTES_MAX <= IN_FLIGHT_BYTES_MAX && MESSAGE_BYTES_MAX <= UNSAVED_BYTES_MAX);
-const _: () = assert!(MESSAGE_BYTES_MAX <= DOCUMENT_BYTES_MAX && DOCUMENT_BYTES_MAX <= BULK_BYTES_MAX);
+const _: () = assert!(MESSAGE_BYTES_MAX <= DOCUMENT_BYTES_MAX && STATE_BYTES_MAX <= BULK_BYTES_MAX);
 const _: () = assert!(LONG_MESSAGE_BYTES_MAX <= DOCUMENT_BYTES_MAX && PIECE_BYTES < LONG_MESSAGE_BYTES_MIN);
 const _: () =
     assert!(SHEET_VIEWERS_MAX <= AWARENESS_CLIENTS_MAX && SHEET_MESSAGE_BYTES_MAX <= MESSAGE_BYTES_MAX);

@@ -79,6 +79,18 @@ impl DocumentId {
         format!("doc:{{{self}}}:meta")
     }
 
+    /// Key of a copy of the readable snapshot, a string. It exists while the snapshot of a text is newer than
+    /// its state.
+    pub fn copy_key(&self) -> String {
+        format!("doc:{{{self}}}:copy")
+    }
+
+    /// Key of the differences between the last snapshots of a text, the newest first. A list with a time to
+    /// live.
+    pub fn changes_key(&self) -> String {
+        format!("doc:{{{self}}}:changes")
+    }
+
     /// Key for text that somebody wrote to [`DocumentId::snapshot_key`] and the service could not use. A
     /// string with a time to live.
     pub fn refused_key(&self) -> String {

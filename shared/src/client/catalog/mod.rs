@@ -139,7 +139,16 @@ impl Catalog {
     /// Deletes a document, and remembers this for a while. So clients that still have the document open do
     /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
     pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
-        let content = [id.snapshot_key(), id.state_key(), id.log_key(), id.lease_key(), id.links_key()];
+        let content = [
+            id.snapshot_key(),
+            id.copy_key(),
+            id.changes_key(),
+            id.refused_key(),
+            id.state_key(),
+            id.log_key(),
+            id.lease_key(),
+            id.links_key(),
+        ];
         let delete = content.iter().fold(Command::new("DEL"), |command, key| command.key(key));
         let meta = id.meta_key();
         let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());

@@ -4,6 +4,7 @@ use yrs::updates::decoder::Decode;
 use yrs::{Doc, ReadTxn, TransactionMut};
 
 use super::super::Kind;
+use super::super::update::weight::BLOCK_BYTES;
 use super::super::update::wrap::{unwrap, wrap};
 use super::super::update::{BadUpdate, Bounds, MisplacedEdits, Update, Waits};
 use super::engine::{self, Broken};
@@ -229,10 +230,10 @@ impl Document {
         self.structure.others()
     }
 
-    /// Returns the number of blocks since the document was made or loaded. It is a measure of its memory:
-    /// about 250 bytes each.
-    pub fn blocks(&self) -> usize {
-        self.structure.blocks()
+    /// Returns the least [weight](super::super::update::Weight) of the document, bytes. The guard remembers
+    /// deleted types and their lists until the document is loaded again, although they are in no snapshot.
+    pub fn least_weight(&self) -> usize {
+        self.structure.records() * BLOCK_BYTES / 2
     }
 
     /// Changes the document by a local edit. Returns the update to publish, if something changed.

@@ -153,6 +153,11 @@ impl Order {
         Ok(())
     }
 
+    /// Returns the number of spans.
+    pub(super) fn spans(&self) -> usize {
+        self.spans.len()
+    }
+
     /// Returns the edits of a list in their order, as the first edit and the length of each span.
     pub(super) fn runs(&self, list: u64) -> impl Iterator<Item = (Id, u32)> {
         let mut next = self.heads.get(&list).copied().unwrap_or(NONE);

@@ -94,7 +94,6 @@ pub(super) struct Structure {
     others: usize,
     /// Number of blocks that are neither characters in `content` nor in the maps of a sheet.
     pub(super) extra_blocks: usize,
-    blocks: usize,
 }
 
 /// Result of comparing an update with the known edits.
@@ -114,7 +113,6 @@ pub(super) struct Before {
     /// For each client with changes: its number of runs and its clock.
     clients: Vec<(ClientId, usize, u32)>,
     types: Vec<Id>,
-    blocks: usize,
     /// Number of edits between neighbours that may still be compared.
     looks: usize,
     /// Blocks of the update without a list.
@@ -138,7 +136,6 @@ impl Structure {
             text: 0,
             others: 0,
             extra_blocks: 0,
-            blocks: 0,
         };
         structure.text = structure.root(CONTENT, None).hash;
         structure
@@ -159,9 +156,9 @@ impl Structure {
         self.clients.iter().map(|(client, edits)| (*client, edits.end)).collect()
     }
 
-    /// Returns the number of blocks so far. It is a measure of the document's memory.
-    pub(super) fn blocks(&self) -> usize {
-        self.blocks
+    /// Returns the number of types and spans that are recorded.
+    pub(super) fn records(&self) -> usize {
+        self.types.len() + self.order.spans()
     }
 
     /// Records an update, as a whole or not at all. For `looks`, see
@@ -173,7 +170,7 @@ impl Structure {
         looks: &mut usize,
         before: &mut Before,
     ) -> Result<Fit, BadUpdate> {
-        *before = Before { blocks: self.blocks, looks: *looks, ..Before::default() };
+        *before = Before { looks: *looks, ..Before::default() };
         let entered = self.enter_blocks(update, before);
         *looks = before.looks;
         let fit = entered.map(|fit| match fit {
@@ -212,7 +209,6 @@ impl Structure {
         for id in before.types.drain(..) {
             self.types.remove(&id);
         }
-        self.blocks = before.blocks;
     }
 
     fn missing_delete(&self, update: &Update<'_>) -> Option<Id> {
@@ -453,7 +449,6 @@ impl Structure {
             edits.runs.push(Run { start: known, list });
         }
         edits.end = block.end();
-        self.blocks += 1;
     }
 
     fn list_of(&self, id: Id) -> List {

@@ -142,6 +142,9 @@ fn length(len: usize) -> Result<u32, BadUpdate> {
 
 /// Returns the length of a text in UTF-16 units, in which Yjs counts.
 fn utf16_len(text: &str) -> Result<u32, BadUpdate> {
+    if text.is_ascii() {
+        return length(text.len());
+    }
     // Each byte that starts a character counts as one unit, and four-byte characters as one more.
     let units: usize =
         text.bytes().map(|byte| usize::from(byte & 0xC0 != 0x80) + usize::from(byte >= 0xF0)).sum();

@@ -9,23 +9,26 @@
 //! - [`validate`]: a check that needs no document. It returns the clocks and deletions of an update.
 //! - [`walk`]: an update as a list of blocks and deletions that borrow its bytes.
 //! - [`pieces`]: splits a long update into short ones.
+//! - [`weight`]: the memory that an update takes once it is applied.
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: hides content from the merge engine that it would change or misread.
 
 pub(super) mod content;
 pub mod pieces;
 pub mod walk;
+pub mod weight;
 pub(super) mod wrap;
 
 use crate::limits::{
-    DOCUMENT_BLOCKS_MAX, DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX, UPDATE_BLOCKS_MAX,
-    UPDATE_CLIENTS_MAX, UPDATE_LOOKS_MAX,
+    LONG_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX, STATE_BYTES_MAX, UPDATE_BLOCKS_MAX, UPDATE_CLIENTS_MAX,
+    UPDATE_LOOKS_MAX,
 };
 use crate::protocol::lib0::BadEncoding;
 use crate::protocol::state_vector::{ClientId, StateVector};
 
 pub use pieces::Pieces;
 pub use walk::{Block, Delete, Update};
+pub use weight::Weight;
 
 /// Limits for an update.
 #[derive(Debug, Clone, Copy)]
@@ -80,11 +83,11 @@ impl Bounds {
         Bounds { misplaced: MisplacedEdits::Refuse, waits: Waits::Refuse, ..Bounds::MESSAGE };
     /// Limits for a long message of a client, which is applied in pieces.
     pub const LONG_MESSAGE: Bounds = Bounds { bytes: LONG_MESSAGE_BYTES_MAX, ..Bounds::MESSAGE };
-    /// Limits for a whole document as it was saved.
+    /// Limits for a whole document as it was saved. Nothing is counted, as whatever was accepted must load.
     pub const DOCUMENT: Bounds = Bounds {
-        bytes: DOCUMENT_BYTES_MAX,
-        blocks: DOCUMENT_BLOCKS_MAX,
-        clients: DOCUMENT_BLOCKS_MAX,
+        bytes: STATE_BYTES_MAX,
+        blocks: usize::MAX,
+        clients: usize::MAX,
         looks: usize::MAX,
         misplaced: MisplacedEdits::Forget,
         waits: Waits::Keep,

@@ -8,10 +8,10 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use super::content::{self, Content};
-use super::{BadUpdate, Bounds, ClockRange, UpdateFacts};
+use super::{BadUpdate, Bounds, ClockRange, UpdateFacts, Weight};
 use crate::limits::CLOCK_MAX;
 use crate::protocol::lib0::{Reader, write_number};
-use crate::protocol::state_vector::ClientId;
+use crate::protocol::state_vector::{ClientId, StateVector};
 
 /// Id of one edit (Yjs: item id).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -115,16 +115,18 @@ impl<'a> Update<'a> {
     /// Parses an update. Every count is checked against the number of remaining bytes before memory is
     /// allocated for it.
     pub fn walk(bytes: &'a [u8], bounds: Bounds) -> Result<Update<'a>, BadUpdate> {
-        if bytes.len() > bounds.bytes {
-            return Err(BadUpdate::TooLong(bounds.bytes));
-        }
-        let mut walk = Walk { reader: Reader::new(bytes), bounds, values: 0, update: Update::default() };
-        walk.clients()?;
-        walk.deletions()?;
-        match walk.reader.remaining() {
-            0 => Ok(walk.update),
-            trailing => Err(BadUpdate::Trailing(trailing)),
-        }
+        Ok(Walk::through(bytes, bounds, Keep::All)?.update)
+    }
+
+    /// Checks an update of any length like [`Update::walk`], without the memory for its blocks. Returns its
+    /// weight, and the state vector that is known once it is.
+    ///
+    /// # Errors
+    ///
+    /// The update is not valid.
+    pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), BadUpdate> {
+        let walk = Walk::through(bytes, Bounds::DOCUMENT, Keep::Last)?;
+        Ok((walk.weight, walk.update.blocks.iter().map(|last| (last.id.client, last.end())).collect()))
     }
 
     /// Returns its blocks by client.
@@ -199,10 +201,34 @@ struct Walk<'a> {
     bounds: Bounds,
     /// Number of values read so far, including blocks.
     values: usize,
+    keep: Keep,
     update: Update<'a>,
+    weight: Weight,
+}
+
+/// The parts of an update that a walk keeps.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Keep {
+    All,
+    /// Only the last block of each client.
+    Last,
 }
 
 impl<'a> Walk<'a> {
+    fn through(bytes: &'a [u8], bounds: Bounds, keep: Keep) -> Result<Walk<'a>, BadUpdate> {
+        if bytes.len() > bounds.bytes {
+            return Err(BadUpdate::TooLong(bounds.bytes));
+        }
+        let (reader, weight) = (Reader::new(bytes), Weight::of_bytes(bytes.len()));
+        let mut walk = Walk { reader, bounds, values: 0, keep, update: Update::default(), weight };
+        walk.clients()?;
+        walk.deletions()?;
+        match walk.reader.remaining() {
+            0 => Ok(walk),
+            trailing => Err(BadUpdate::Trailing(trailing)),
+        }
+    }
+
     fn clients(&mut self) -> Result<(), BadUpdate> {
         let count = self.reader.count(3)?;
         if count > self.bounds.clients {
@@ -217,10 +243,15 @@ impl<'a> Walk<'a> {
                 return Err(BadUpdate::EmptyBlock);
             }
             named.once(client)?;
-            for _ in 0..blocks {
+            let mut previous = None;
+            for number in 1..=blocks {
+                let values_before = self.values;
                 let block = self.block(Id { client, clock })?;
-                clock = block.end();
-                self.update.blocks.push(block);
+                self.weight.add_block(&block, self.values - values_before - 1, previous);
+                (clock, previous) = (block.end(), Some(block.id));
+                if self.keep == Keep::All || number == blocks {
+                    self.update.blocks.push(block);
+                }
             }
         }
         Ok(())
@@ -297,7 +328,10 @@ impl<'a> Walk<'a> {
                     return Err(BadUpdate::DeleteOrder);
                 }
                 end = clock.checked_add(len).filter(|end| *end <= CLOCK_MAX).ok_or(BadUpdate::Clock)?;
-                self.update.deletes.push(Delete { id: Id { client, clock }, len });
+                self.weight.add_deletion();
+                if self.keep == Keep::All {
+                    self.update.deletes.push(Delete { id: Id { client, clock }, len });
+                }
             }
         }
         Ok(())
