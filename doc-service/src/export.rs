@@ -161,11 +161,10 @@ pub fn export(document: &Document, format: Format) -> Result<String, ExportError
     check(document.kind(), format)?;
     if document.kind() == Kind::Sheet {
         let workbook = workbook(document)?;
-        let values = values(&workbook)?;
-        return Ok(match format {
-            Format::Csv => workbook_to_csv(&workbook, &values),
-            _ => to_json(&workbook, &values),
-        });
+        return match format {
+            Format::Csv => csv(&workbook),
+            _ => Ok(to_json(&workbook, &*values(&workbook)?)),
+        };
     }
     if format == Format::Text {
         return letters(document);
@@ -176,6 +175,15 @@ pub fn export(document: &Document, format: Format) -> Result<String, ExportError
         }
         None => Ok(json!({ "kind": "text", "text": letters(document)? }).to_string()),
     }
+}
+
+/// Exports the values of a workbook as CSV.
+///
+/// # Errors
+///
+/// The values were not computed in time.
+pub fn csv(workbook: &Workbook) -> Result<String, ExportError> {
+    Ok(workbook_to_csv(workbook, &*values(workbook)?))
 }
 
 fn letters(document: &Document) -> Result<String, ExportError> {

@@ -13,7 +13,7 @@
 //! - [`directory`]: the open documents.
 //! - [`room`]: one open document.
 //! - [`save`]: writes snapshots, and loads documents.
-//! - [`export`]: documents as text, CSV and JSON.
+//! - [`export`]: documents as text, CSV and JSON. [`memory`]: the bound on the memory of documents.
 //! - [`catalog`]: the list of documents. [`outbox`]: messages that wait for a client, and reasons to close
 //!   its connection. [`announce`]: messages for all services. [`auth`]: rights of clients.
 //! - [`local_node`]: the node that runs beside the service.
@@ -38,6 +38,7 @@ pub mod health;
 pub mod http;
 pub mod local_node;
 pub mod log;
+pub mod memory;
 pub mod metrics;
 pub mod outbox;
 pub mod room;

@@ -17,6 +17,7 @@ use crate::directory::Directory;
 use crate::export::{self, ExportError, Format, Turns};
 use crate::health::Health;
 use crate::log::StrangerLog;
+use crate::memory::Memory;
 use crate::metrics::Metrics;
 use crate::room::Context;
 use crate::save::foreign;
@@ -33,6 +34,8 @@ pub struct Service {
     pub auth: Arc<Auth>,
     /// The documents that are open here.
     pub directory: Arc<Directory>,
+    /// The memory of all documents.
+    pub memory: Arc<Memory>,
     /// Counters of the service.
     pub metrics: Arc<Metrics>,
     /// True if it speaks HTTPS itself.
@@ -51,8 +54,10 @@ impl Service {
     /// Makes the state of a service without open documents. `keys` check the tokens of clients.
     pub fn new(client: Client, settings: &Settings, keys: Option<Keys>) -> Service {
         let metrics = Arc::new(Metrics::default());
+        let memory = Arc::new(Memory::new(settings.memory));
         let context = Context {
             client: client.clone(),
+            memory: memory.clone(),
             metrics: metrics.clone(),
             holder: format!("{:016x}", rng::random_u64()),
             save_every: settings.save_every,
@@ -67,6 +72,7 @@ impl Service {
             client,
             auth,
             directory,
+            memory,
             metrics,
             is_encrypted: settings.tls.is_some(),
             stranger_log: StrangerLog::default(),
@@ -103,6 +109,11 @@ impl Service {
             Some(document) => document,
             None => self.load(id).await?,
         };
+        let permit = self.memory.copy(document.weight).await?;
+        let make = move |document| {
+            let _permit = permit;
+            make(document)
+        };
         let damaged = |error: task::JoinError| CatalogError::Damaged(error.to_string());
         task::spawn_blocking(move || make(document)).await.map_err(damaged)?.map_err(CatalogError::from)
     }
@@ -131,8 +142,7 @@ impl Service {
     }
 
     async fn load(&self, id: &DocumentId) -> Result<EncodedDocument, CatalogError> {
-        foreign::take(&self.client, id).await?;
-        let found = self.catalog.find(id).await?;
-        load::encoded(&self.client, id, found).await
+        let found = foreign::take(&self.client, &self.memory, id).await?;
+        load::encoded(&self.client, &self.memory, id, found).await
     }
 }

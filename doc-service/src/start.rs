@@ -123,6 +123,7 @@ pub async fn run_until(
         never = revive(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         () = renewing => {}
+        () = service.directory.check_snapshots() => {}
         () = control::serve(service.clone(), requests) => {}
     }
     service.directory.stop().await;

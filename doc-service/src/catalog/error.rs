@@ -21,6 +21,9 @@ pub enum CatalogError {
     /// Too many documents are read at the same time.
     #[error("the service reads many documents now: try again in a moment")]
     Busy,
+    /// The document needs more memory than the service has for one, namely this many bytes.
+    #[error("the document needs about {} MiB of memory: start the service with a larger --memory", .0 >> 20)]
+    TooBig(usize),
     /// The request to the cluster failed.
     #[error("the cluster: {0}")]
     Cluster(#[from] ClientError),

@@ -24,6 +24,8 @@ usage: rustidocs-server [--NAME VALUE]…
                        such as 500ms, 3s, 1m                  [3s]
   --idle-after TIME    how long a document without clients stays open
                                                               [60s]
+  --memory SIZE        memory for open documents, such as 512M or 8G; one
+                       document may take a quarter of it      [2G]
   --secret-file FILE   the secret that signs tokens; made at the first start if it
                        is missing. Needed where other machines reach the service
                                                               [DIR/secret with --data]
@@ -59,6 +61,8 @@ pub struct Flags {
     pub save_every: String,
     /// `--idle-after`
     pub idle_after: String,
+    /// `--memory`
+    pub memory: String,
     /// `--log`
     pub log: String,
     /// Flags about rights.
@@ -97,6 +101,7 @@ impl Default for Flags {
             password: None,
             save_every: "3s".into(),
             idle_after: "60s".into(),
+            memory: "2G".into(),
             log: "info".into(),
             rights: RightsFlags::default(),
         }
@@ -129,6 +134,7 @@ impl Flags {
                 "--password" => flags.password = Some(value()?),
                 "--save-every" => flags.save_every = value()?,
                 "--idle-after" => flags.idle_after = value()?,
+                "--memory" => flags.memory = value()?,
                 "--log" => flags.log = value()?,
                 "--secret-file" | "--public-key" | "--allow-origin" | "--allow-host" => {
                     flags.rights.set(&name, value()?);
@@ -172,7 +178,7 @@ mod tests {
     #[test]
     fn every_flag_is_in_the_usage() {
         let names = "--listen --data --cluster --username --password --save-every --idle-after --log \
-                     --secret-file --public-key --allow-origin --allow-host";
+                     --memory --secret-file --public-key --allow-origin --allow-host";
         for name in names.split_whitespace() {
             assert!(parse(&format!("{name} x")).is_ok() && USAGE.contains(name), "{name}");
         }

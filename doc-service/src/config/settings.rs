@@ -25,6 +25,8 @@ pub struct Settings {
     pub save_every: Duration,
     /// Time that a document without clients and edits stays open, 10 ms to 24 h.
     pub idle_after: Duration,
+    /// Memory for documents, bytes, 16 MiB to 1 TiB.
+    pub memory: usize,
     /// Log rules in the syntax of `tracing`.
     pub log: String,
     /// Keys of tokens, and pages that may use the service.
@@ -84,6 +86,7 @@ impl Settings {
             cluster,
             save_every: duration("--save-every", &flags.save_every, SAVE_EVERY)?,
             idle_after: duration("--idle-after", &flags.idle_after, IDLE_AFTER)?,
+            memory: memory(&flags.memory)?,
             log: flags.log,
             rights,
         })
@@ -118,6 +121,21 @@ fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
         }
     }
     Ok(cluster.unwrap_or_else(|| ClientConfig::new(Vec::new())))
+}
+
+fn memory(text: &str) -> Result<usize, BadSettings> {
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let unit: Option<usize> = match unit.to_ascii_uppercase().as_str() {
+        "M" | "MB" | "MIB" => Some(1 << 20),
+        "G" | "GB" | "GIB" => Some(1 << 30),
+        _ => None,
+    };
+    let bytes = unit.and_then(|unit| unit.checked_mul(number.parse().ok()?));
+    bytes.filter(|bytes| (16..=1 << 20).contains(&(bytes >> 20))).ok_or_else(|| BadSettings {
+        name: "--memory",
+        value: text.to_owned(),
+        why: "a size is a number and a unit, from 16M to 1024G".into(),
+    })
 }
 
 fn duration(

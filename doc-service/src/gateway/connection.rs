@@ -211,7 +211,7 @@ impl Connection {
         self.check_right()?;
         // The room keeps this copy. A slice would also keep the whole buffer that was read from the socket.
         let (update, saves) = (Bytes::copy_from_slice(update), facts.state_vector());
-        Ok(Some(Edit { update, saves, bytes_behind: 0 }))
+        Ok(Some(Edit { update, saves, weight_behind: 0 }))
     }
 
     fn check_right(&self) -> Result<(), Refusal> {
@@ -278,7 +278,7 @@ mod tests {
             outputs(WRITER, &Message::SyncStep1(&vector.encode()).encode()),
             [Output::Ask(Question::Missing(vector))]
         );
-        let edit = Edit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), bytes_behind: 0 };
+        let edit = Edit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), weight_behind: 0 };
         assert_eq!(
             outputs(WRITER, &Message::Update(LETTER).encode()),
             [Output::Room(Request::Edit(edit.clone()))]

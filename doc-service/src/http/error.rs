@@ -82,7 +82,9 @@ impl From<CatalogError> for HttpError {
             CatalogError::Exists(_) => StatusCode::CONFLICT,
             CatalogError::Refused(_) => StatusCode::BAD_REQUEST,
             CatalogError::Damaged(_) => StatusCode::INTERNAL_SERVER_ERROR,
-            CatalogError::Busy | CatalogError::Cluster(_) => StatusCode::SERVICE_UNAVAILABLE,
+            CatalogError::Busy | CatalogError::TooBig(_) | CatalogError::Cluster(_) => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
         };
         HttpError { status, words: error.to_string() }
     }

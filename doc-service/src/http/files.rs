@@ -28,7 +28,7 @@ use super::{Caller, HttpError};
 use crate::auth::Grant;
 use crate::catalog::{CatalogError, Meta, NewDocument};
 use crate::export;
-use crate::save::load::EncodedDocument;
+use crate::save::load::{EncodedDocument, Size};
 use crate::service::Service;
 
 /// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
@@ -131,6 +131,11 @@ pub async fn import(
 
 /// Creates a document, and publishes its edits. Returns when they are saved.
 async fn make(service: &Service, new: NewDocument, updates: Vec<Vec<u8>>) -> Result<Meta, CatalogError> {
+    let weigh = move || (updates.iter().map(|update| Size::of_entry(update).weight).sum(), updates);
+    let (weight, updates): (usize, _) = task::spawn_blocking(weigh).await.map_err(CatalogError::refused)?;
+    if weight > service.memory.document_max() {
+        return Err(CatalogError::TooBig(weight));
+    }
     let meta = service.catalog.create(new).await?;
     if let Err(error) = publish(&DocumentClient::new(&service.client, &meta.id), updates).await {
         // A part of a file would look like all of it.

@@ -40,6 +40,8 @@ pub struct Metrics {
     pub rebuilt_total: Counter,
     /// Snapshots written.
     pub snapshots_total: Counter,
+    /// States that were written, each in the place of a log.
+    pub states_total: Counter,
     /// Snapshots that could not be written.
     pub snapshot_failures_total: Counter,
     /// Time that rooms spent encoding snapshots. Edits wait meanwhile.

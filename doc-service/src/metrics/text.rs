@@ -26,6 +26,7 @@ impl Metrics {
             ("bad_messages_total", "Channel messages and log entries not applied.", &self.bad_messages_total),
             ("rebuilt_total", "Documents rebuilt after damage.", &self.rebuilt_total),
             ("snapshots_total", "Snapshots written.", &self.snapshots_total),
+            ("states_total", "States written in the place of a log.", &self.states_total),
             ("snapshot_failures_total", "Snapshots not written.", &self.snapshot_failures_total),
         ];
         let histograms = [

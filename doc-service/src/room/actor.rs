@@ -1,33 +1,29 @@
 //! Task of one open document: listens to the channel, takes requests, and carries out the effects of the
 //! room's state machine.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use shared::client::document::{DocumentClient, LogId};
 use shared::client::{ClientError, Event, Subscription};
 use shared::document::Kind;
-use shared::limits::{LOG_PAGE_ENTRIES, OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
+use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
 use shared::names::DocumentId;
+use shared::protocol::Message;
 use shared::rt::task;
-use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, sleep_until};
+use shared::rt::time::{Duration, Instant, sleep, sleep_until};
 use tokio::sync::{mpsc, oneshot};
 
 use super::message::RoomMessage;
 use super::publications::{Arrived, Publications};
 use super::questions::{Questions, Waiting};
-use super::request::NOTHING;
 use super::saving::{SaveWake, Saving};
-use super::snapshot_check::SnapshotCheck;
-use super::state::{Effects, Room};
+use super::state::{Effects, Room, TICK};
 use super::{Context, ParticipantId};
 use crate::auth::quota::QuotaPermit;
+use crate::catalog::CatalogError;
 use crate::outbox::CloseReason;
-use crate::save::buffer::SaveBuffer;
-use crate::save::load::Loaded;
-
-/// Interval at which a room checks its time limits.
-const TICK: Duration = Duration::from_millis(100);
 
 /// Time after which a room without its channel closes, because its clients do not see each other's edits. An
 /// edit waits for the cluster just as long ([`ClientConfig::call_deadline`](shared::client::ClientConfig)),
@@ -64,7 +60,6 @@ pub(super) struct Actor {
     publications: Publications,
     pub(super) questions: Questions,
     pub(super) saving: Saving,
-    pub(super) snapshot_check: SnapshotCheck,
     channel_lost_at: Option<Instant>,
     /// Earliest time of the next relay.
     relay_after: Instant,
@@ -95,6 +90,16 @@ impl End {
     }
 }
 
+impl From<CatalogError> for End {
+    fn from(error: CatalogError) -> End {
+        End::Closed(match error {
+            CatalogError::Cluster(error) => return End::away(&error),
+            CatalogError::Busy => CloseReason::Full("documents are being loaded"),
+            other => CloseReason::Damaged(other.to_string()),
+        })
+    }
+}
+
 /// Events that wake the room.
 enum Wake {
     Event(Option<Event>),
@@ -109,29 +114,24 @@ enum Wake {
 impl Actor {
     pub(super) fn new(
         context: Arc<Context>,
-        id: DocumentId,
         kind: Kind,
         document_client: DocumentClient,
         subscription: Subscription,
-        loaded: Loaded,
-        now: Instant,
+        room: Room,
+        saving: Saving,
+        position: LogId,
     ) -> Actor {
-        let (bytes, has_changes) = (loaded.buffer.bytes(), has_changes(&loaded.buffer));
-        let mut saving = Saving::new(context.save_every, loaded.buffer, loaded.covers, now);
-        if has_changes {
-            // The log has updates that are in no snapshot, and the service that wrote them may be gone.
-            saving.changed(now);
-        }
+        let now = Instant::now();
         Actor {
+            id: document_client.id().clone(),
             kind,
             publications: Publications::new(document_client.clone(), context.metrics.clone()),
             document_client,
             subscription,
-            room: Room::new(loaded.document, bytes, context.metrics.clone(), now),
-            position: loaded.position,
+            room,
+            position,
             questions: Questions::new(now),
             saving,
-            snapshot_check: SnapshotCheck::new(now),
             channel_lost_at: None,
             relay_after: now,
             used_at: now,
@@ -140,28 +140,40 @@ impl Actor {
             paced: Vec::new(),
             stopping: Vec::new(),
             context,
-            id,
         }
     }
 
     /// Serves the document until it must close.
     pub(super) async fn serve(&mut self, inbox: &mut mpsc::Receiver<RoomMessage>) -> End {
-        let mut ticks = interval(TICK);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut timer = pin!(sleep(Duration::ZERO));
+        let mut tick_at = None;
         loop {
+            // The timer is only ever set to an earlier time. A tick that comes too early does nothing.
+            if let Some(due) = self.next_tick().filter(|due| tick_at.is_none_or(|at| *due < at)) {
+                timer.as_mut().reset(due);
+                tick_at = Some(due);
+            }
             let may_ask = self.publications.has_room();
             let wake = tokio::select! {
                 biased;
                 // The save comes before the channel. It has few requests, and in a flood of edits nothing
                 // after the channel would get a turn.
                 wake = self.saving.next() => Wake::Save(wake),
+                () = &mut timer, if tick_at.is_some() => {
+                    tick_at = None;
+                    Wake::Tick
+                }
                 () = self.questions.due() => Wake::Question,
                 event = next_event(&mut self.subscription, self.relay_after) => Wake::Event(event),
                 arrived = self.publications.next() => Wake::Arrived(arrived),
-                _ = ticks.tick() => Wake::Tick,
                 messages = batch(inbox), if may_ask => Wake::Asked(messages),
                 // Nothing else waits, also after a second look.
                 () = task::yield_now(), if !self.questions.is_empty() => Wake::Question,
+                () = report_due() => {
+                    #[cfg(feature = "sim")]
+                    self.room.report_sizes();
+                    continue;
+                }
             };
             if let Err(end) = self.handle(wake).await {
                 if let End::Closed(reason) = &end {
@@ -179,18 +191,21 @@ impl Actor {
         let now = Instant::now();
         let mut out = Effects::default();
         match wake {
-            Wake::Event(event) => self.receive(event, now, &mut out)?,
+            Wake::Event(event) => self.receive(event, now, &mut out).await?,
             Wake::Arrived(Arrived::Edit(Ok(_))) => {}
             Wake::Arrived(Arrived::Edit(Err(error))) => return Err(End::away(&error)),
             Wake::Arrived(Arrived::Saved(publication)) => self.room.saved(publication, now),
-            Wake::Save(wake) => self.on_save(wake, now, &mut out)?,
+            Wake::Save(wake) => self.on_save(wake, now, &mut out).await?,
             Wake::Asked(messages) => {
                 for message in messages {
+                    if message.needs_document() {
+                        self.load().await?;
+                    }
                     self.ask(message, now, &mut out)?;
                 }
             }
             Wake::Question => self.answer_next(now, &mut out),
-            Wake::Tick => self.tick(now, &mut out)?,
+            Wake::Tick => self.tick(now, &mut out).await?,
         }
         self.perform(out, now).await?;
         self.pace(now);
@@ -212,7 +227,7 @@ impl Actor {
     }
 
     /// Handles this event together with all others that have arrived, so that a burst is relayed at once.
-    fn receive(&mut self, first: Option<Event>, now: Instant, out: &mut Effects) -> Result<(), End> {
+    async fn receive(&mut self, first: Option<Event>, now: Instant, out: &mut Effects) -> Result<(), End> {
         let mut payloads: Vec<Bytes> = Vec::new();
         let mut next = match first {
             Some(event) => Some(event),
@@ -224,6 +239,7 @@ impl Actor {
                 Event::Lost => self.channel_lost_at = self.channel_lost_at.or(Some(now)),
                 Event::Resumed => {
                     self.channel_lost_at = None;
+                    self.saving.doubt_log(now);
                     out.read_log = true;
                 }
             }
@@ -234,6 +250,12 @@ impl Actor {
             // After a full batch, more edits wait already.
             if payloads.len() < ROOM_BATCH_MESSAGES {
                 self.relay_after = now + relay_pause(self.room.participants().len());
+            }
+            let is_edit = |payload: &Bytes| {
+                matches!(Message::decode(payload), Ok(Message::Update(_) | Message::SyncStep2(_)))
+            };
+            if payloads.iter().any(is_edit) {
+                self.load().await?;
             }
             self.room.received(&payloads, now, out);
         }
@@ -265,6 +287,7 @@ impl Actor {
                 let _ = reply.send(self.room.participants().len());
             }
             RoomMessage::Reached(reply) => self.paced.push((now, reply)),
+            RoomMessage::SnapshotDiffers => self.saving.ticker.hurry(now),
             RoomMessage::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);
@@ -280,8 +303,22 @@ impl Actor {
         self.room.leave(participant, now, out);
     }
 
-    fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), End> {
-        out.broken |= now >= self.reload_after && self.room.take_overflowed();
+    /// Returns the time at which something is due. Without it, the room sleeps until a message comes.
+    fn next_tick(&self) -> Option<Instant> {
+        let now = Instant::now();
+        let is_waiting =
+            !self.paced.is_empty() || !self.stopping.is_empty() || self.channel_lost_at.is_some();
+        let within = if is_waiting { Some(TICK) } else { self.room.tick_within() };
+        let idle_at = self
+            .room
+            .participants()
+            .is_empty()
+            .then(|| (self.used_at + self.context.idle_after).max(now + TICK));
+        [within.map(|within| now + within), idle_at, self.saving.ticker.next_at()].into_iter().flatten().min()
+    }
+
+    async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), End> {
+        out.broken |= now >= self.reload_after && self.room.is_overflowed();
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
             return Err(End::Closed(CloseReason::ClusterAway(
@@ -291,20 +328,17 @@ impl Actor {
         self.room.tick(now, out);
         let is_unused = self.room.participants().is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
-        let is_closing = is_unused || !self.stopping.is_empty();
-        let is_quiet = self.publications.is_quiet();
-        if is_closing && is_quiet && !self.saving.is_busy() {
+        let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_quiet();
+        let is_saved = !self.saving.ticker.is_busy() && self.room.size().log().bytes == 0;
+        // The clients of other services may go on typing for ever.
+        if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last())) {
             return Err(if self.stopping.is_empty() {
                 End::Idle
             } else {
                 End::Closed(CloseReason::GoingAway)
             });
         }
-        if self.snapshot_check.tick(&self.context.client, &self.id, now) {
-            self.saving.changed(now);
-        }
-        self.start_save(is_closing && is_quiet, now);
-        Ok(())
+        self.start_save(is_closing, now).await
     }
 
     /// Carries out the effects, and those that follow from them.
@@ -313,7 +347,10 @@ impl Actor {
             out.publish.drain(..).for_each(|update| self.publications.publish(update));
             out.presence.drain(..).for_each(|update| self.publications.announce(update));
             if self.room.take_changed() {
-                self.saving.changed(now);
+                self.saving.modified(now);
+            }
+            if self.room.size().is_asked() {
+                self.saving.ticker.hurry(now);
             }
             self.publications.send_new().await.map_err(|error| End::away(&error))?;
             if self.room.in_flight().has_unsaved() {
@@ -331,10 +368,10 @@ impl Actor {
     }
 }
 
-/// Returns true if the log has an edit, or is so long that only a save makes it short again.
-fn has_changes(loaded: &SaveBuffer) -> bool {
-    let updates = loaded.since();
-    updates.len() >= LOG_PAGE_ENTRIES || updates.iter().any(|update| update != NOTHING)
+/// Waits until the simulation wants to know the sizes of the queues. That is no tick, so that it notices a
+/// missing one.
+async fn report_due() {
+    if cfg!(feature = "sim") { sleep(TICK).await } else { std::future::pending().await }
 }
 
 /// Waits for the next event of the channel, at least until `earliest`. It is cancel safe.

@@ -103,6 +103,11 @@ impl InFlightEdits {
         (self.unseen.len(), self.unsaved.len())
     }
 
+    /// Returns true if an edit has not come back yet.
+    pub fn has_unseen(&self) -> bool {
+        !self.unseen.is_empty()
+    }
+
     /// Returns true if an author waits for an edit to be saved.
     pub fn has_unsaved(&self) -> bool {
         !self.unsaved.is_empty()

@@ -1,47 +1,76 @@
 //! Reads from the cluster: the whole document after it was opened or broke, or the log after messages were
 //! missed.
+//!
+//! A document whose log is empty is not loaded before it is needed. Whoever only opens it gets its state as
+//! it was stored.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use shared::client::document::{CatchUp, DocumentClient, LogId, Opened, State};
-use shared::document::Kind;
+use shared::document::{Document, Kind};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
-use shared::rt::task;
 use shared::rt::time::Instant;
 
-use super::Context;
 use super::actor::{Actor, End};
 use super::saving::Saving;
+use super::size::DocumentSize;
 use super::state::Effects;
-use crate::catalog::{Catalog, CatalogError, Found};
+use super::{Context, Room};
+use crate::catalog::Found;
 use crate::outbox::CloseReason;
 use crate::save::foreign;
-use crate::save::load::{self, Loaded};
+use crate::save::load;
 
 impl Actor {
     /// Opens a document. It subscribes first and then reads state and log, so that no update is missed in
     /// between.
     pub(super) async fn open(context: Arc<Context>, id: DocumentId) -> Result<Actor, End> {
-        match foreign::take(&context.client, &id).await {
-            Ok(_) => {}
-            Err(CatalogError::Cluster(error)) => return Err(End::away(&error)),
-            Err(error) => return Err(End::Closed(CloseReason::Damaged(error.to_string()))),
-        }
+        let kind = match foreign::take(&context.client, &context.memory, &id).await? {
+            Found::Document(meta) => meta.kind,
+            Found::Nothing => Kind::Text,
+            Found::Deleted => return Err(End::Closed(CloseReason::Deleted)),
+        };
         let Opened { document_client, subscription, content } =
             DocumentClient::open(&context.client, &id).await.map_err(|error| End::away(&error))?;
-        let kind = kind(&context, &id).await?;
-        let loaded = merge(kind, content).await?;
-        remove_culprits(&context, &id, &loaded).await?;
-        tracing::info!(document = %id, bytes = loaded.buffer.bytes(), position = %loaded.position, "a document is open");
-        Ok(Actor::new(context, id, kind, document_client, subscription, loaded, Instant::now()))
+        let (position, covers) = (content.position, covers(&content));
+        let weighed = load::weigh(&context.memory, content).await?;
+        // For browsers, the service holds a sheet a second time.
+        let copies = if kind == Kind::Sheet { 2 } else { 1 };
+        let size = DocumentSize::new(context.memory.reserve(), copies, weighed.state, weighed.log);
+        let (size, weight, now) = (size.map_err(End::Closed)?, weighed.weight(), Instant::now());
+        let mut saving = Saving::new(context.save_every, covers, now);
+        if weighed.log.bytes > 0 {
+            // The log may have updates that are in no snapshot, and the service that wrote them may be gone.
+            saving.ticker.changed(now);
+        }
+        let metrics = context.metrics.clone();
+        let room = match weighed.whole(kind) {
+            Some(state) => Room::stored(kind, state, weighed.known.clone(), size, metrics, now),
+            None => Room::new(merge(&context, &id, kind, weight, weighed.content).await?, size, metrics, now),
+        };
+        tracing::info!(document = %id, weight, %position, "a document is open");
+        Ok(Actor::new(context, kind, document_client, subscription, room, saving, position))
+    }
+
+    /// Loads the document, if the room has only its stored bytes.
+    pub(super) async fn load(&mut self) -> Result<(), End> {
+        let Some(update) = self.room.stored_update() else { return Ok(()) };
+        let state = Some(State { covers: self.saving.covers, update });
+        let content = CatchUp { state, entries: Vec::new(), position: self.position };
+        let document = merge(&self.context, &self.id, self.kind, self.room.size().weight(), content).await?;
+        self.room.give(document);
+        Ok(())
     }
 
     /// Reads the log after the last entry that the document certainly has.
     pub(super) async fn read_log(&mut self) -> Result<Effects, End> {
         let content =
             self.document_client.read_log_since(self.position).await.map_err(|error| End::away(&error))?;
+        if content.state.is_some() || !content.entries.is_empty() {
+            self.load().await?;
+        }
         let mut out = Effects::default();
         if let Some(state) = content.state {
             self.room.read_state(&state.update, &mut out);
@@ -60,6 +89,7 @@ impl Actor {
     pub(super) async fn reload(&mut self) -> Result<Effects, End> {
         self.context.metrics.rebuilt_total.add(1);
         let mut content = self.document_client.load().await.map_err(|error| End::away(&error))?;
+        let (position, covers) = (content.position, covers(&content));
         let mut out = Effects::default();
         if let Some(state) = &content.state {
             self.room.read_state(&state.update, &mut out);
@@ -67,46 +97,43 @@ impl Actor {
         match self.room.document().encode_since(&StateVector::new()) {
             Ok(update) => {
                 tracing::warn!(document = %self.id, "too many updates wait for others: state and log are read anew");
-                let covers = content.state.map_or(LogId::START, |state| state.covers);
                 content.state = Some(State { covers, update: update.into() });
             }
             Err(_) => tracing::error!(document = %self.id, "the document broke and is loaded anew"),
         }
         out.broken = false;
-        let loaded = merge(self.kind, content).await?;
-        remove_culprits(&self.context, &self.id, &loaded).await?;
-        self.position = loaded.position;
-        self.room.replace(loaded.document, loaded.buffer.bytes(), &mut out);
+        // The running save must give back its memory.
+        self.saving = Saving::new(self.context.save_every, covers, Instant::now());
+        let weighed = load::weigh(&self.context.memory, content).await?;
+        let (state, log, weight) = (weighed.state, weighed.log, weighed.weight());
+        let document = merge(&self.context, &self.id, self.kind, weight, weighed.content).await?;
+        self.position = position;
+        self.room.replace(document, &mut out);
         if out.broken {
             return Err(End::Closed(CloseReason::Damaged("the document is damaged".into())));
         }
-        let now = Instant::now();
-        self.saving = Saving::new(self.context.save_every, loaded.buffer, loaded.covers, now);
-        self.saving.changed(now);
+        let (size, now) = (self.room.size_mut(), Instant::now());
+        size.measured(state, size.log(), now);
+        size.add(log);
+        self.saving.modified(now);
+        self.saving.doubt_log(now);
         Ok(out)
     }
 }
 
-async fn kind(context: &Context, id: &DocumentId) -> Result<Kind, End> {
-    match Catalog::new(context.client.clone()).find(id).await {
-        Ok(Found::Document(meta)) => Ok(meta.kind),
-        Ok(Found::Nothing) => Ok(Kind::Text),
-        Ok(Found::Deleted) => Err(End::Closed(CloseReason::Deleted)),
-        Err(error) => Err(End::Closed(CloseReason::ClusterAway(error.to_string()))),
-    }
+fn covers(content: &CatchUp) -> LogId {
+    content.state.as_ref().map_or(LogId::START, |state| state.covers)
 }
 
-/// Merges the content on a blocking thread.
-async fn merge(kind: Kind, content: CatchUp) -> Result<Loaded, End> {
-    let damaged = |words: String| End::Closed(CloseReason::Damaged(words));
-    match task::spawn_blocking(move || load::merge(kind, content)).await {
-        Ok(Ok(loaded)) => Ok(loaded),
-        Ok(Err(CatalogError::Cluster(error))) => Err(End::away(&error)),
-        Ok(Err(error)) => Err(damaged(error.to_string())),
-        Err(panicked) => Err(damaged(panicked.to_string())),
-    }
-}
-
-async fn remove_culprits(context: &Context, id: &DocumentId, loaded: &Loaded) -> Result<(), End> {
-    load::remove_culprits(&context.client, id, &loaded.culprits).await.map_err(|error| End::away(&error))
+/// Merges state and log, and removes the entries that would break the document.
+async fn merge(
+    context: &Context,
+    id: &DocumentId,
+    kind: Kind,
+    weight: usize,
+    content: CatchUp,
+) -> Result<Document, End> {
+    let loaded = context.memory.with_copy(weight, move || load::merge(kind, content)).await??;
+    load::remove_culprits(&context.client, id, &loaded.culprits).await.map_err(|error| End::away(&error))?;
+    Ok(loaded.document)
 }

@@ -35,8 +35,22 @@ pub enum RoomMessage {
     /// Answer when all earlier messages are handled and the clients have read most of their outboxes. The
     /// sender of a long edit waits for this after each piece.
     Reached(oneshot::Sender<()>),
+    /// Another program has changed or removed the readable snapshot.
+    SnapshotDiffers,
     /// The document was deleted: close it without saving.
     Deleted,
     /// The service stops: save, close, and answer.
     Stop(oneshot::Sender<()>),
+}
+
+impl RoomMessage {
+    /// Returns true if the stored bytes of the document are not enough to handle the message.
+    pub(super) fn needs_document(&self) -> bool {
+        match self {
+            RoomMessage::Request(_, request) => matches!(request, Request::Edit(_) | Request::Offline(_)),
+            RoomMessage::Ask(_, Question::Missing(known), _) => !known.is_empty(),
+            RoomMessage::Ask(_, Question::Echo(_), _) => true,
+            _ => false,
+        }
+    }
 }

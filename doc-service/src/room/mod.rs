@@ -10,8 +10,8 @@
 //!   room.
 //! - [`life`]: opens and closes a document. [`actor`]: the task that drives the state machine.
 //! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
-//! - [`saving`]: starts saves and handles their results. `snapshot_check`: finds changes of the readable
-//!   snapshot by other programs.
+//! - [`saving`]: starts saves and handles their results. [`size`]: the size of the document, and its bound.
+//!   [`unlogged`]: edits that the log may lack.
 //!
 //! # When the cluster cannot be reached
 //!
@@ -36,14 +36,16 @@ mod publications;
 mod questions;
 pub mod request;
 mod saving;
-mod snapshot_check;
+pub mod size;
 pub mod state;
+pub mod unlogged;
 
 use std::sync::Arc;
 
 use shared::client::Client;
 use shared::rt::time::Duration;
 
+use crate::memory::Memory;
 use crate::metrics::Metrics;
 
 pub use life::live;
@@ -57,6 +59,8 @@ pub use state::{Effects, Room};
 pub struct Context {
     /// Client of the cluster.
     pub client: Client,
+    /// The memory of all documents.
+    pub memory: Arc<Memory>,
     /// Counters of the service.
     pub metrics: Arc<Metrics>,
     /// Name of this service as holder of the save lease.

@@ -33,8 +33,8 @@ pub struct Participant {
     pub saved_edits: u64,
     /// Set if it sent an edit that builds on an unknown one.
     pub gap: Option<Gap>,
-    /// Number of bytes that are still to come of a paste that it has begun to send.
-    pub bytes_behind: usize,
+    /// Weight of the rest of a paste that it has begun to send, bytes.
+    pub weight_behind: usize,
     /// True if it was told that it may only read, after an answer with an edit.
     pub is_told: bool,
     alive_check: Option<AliveCheck>,
@@ -92,7 +92,7 @@ impl Participants {
         self.joined += 1;
         let id = ParticipantId(self.joined);
         let (saved, sent_edits, saved_edits, gap) = Default::default();
-        let (bytes_behind, is_told, alive_check) = Default::default();
+        let (weight_behind, is_told, alive_check) = Default::default();
         let participant = Participant {
             outbox,
             wants_saved,
@@ -100,7 +100,7 @@ impl Participants {
             sent_edits,
             saved_edits,
             gap,
-            bytes_behind,
+            weight_behind,
             is_told,
             alive_check,
         };
@@ -118,9 +118,9 @@ impl Participants {
         self.members.get_mut(&id)
     }
 
-    /// Returns the number of bytes that are still to come of pastes from all clients except this one.
-    pub fn bytes_behind_others(&self, id: ParticipantId) -> usize {
-        self.members.iter().filter(|(other, _)| **other != id).map(|(_, other)| other.bytes_behind).sum()
+    /// Returns the weight of the rests of pastes from all clients except this one, bytes.
+    pub fn weight_behind_others(&self, id: ParticipantId) -> usize {
+        self.members.iter().filter(|(other, _)| **other != id).map(|(_, other)| other.weight_behind).sum()
     }
 
     /// Returns the clients with a gap that must be asked again now, and records that they were asked.
@@ -166,6 +166,13 @@ impl Participants {
             );
         }
         silent
+    }
+
+    /// Returns true if a client has a gap, or must show that it is alive.
+    pub fn are_awaited(&self) -> bool {
+        self.members
+            .values()
+            .any(|participant| participant.gap.is_some() || participant.alive_check.is_some())
     }
 
     /// Returns the length of the longest outbox, bytes.

@@ -7,7 +7,6 @@
 
 use std::collections::VecDeque;
 
-use shared::protocol::StateVector;
 use shared::rt::time::{Duration, Instant, sleep_until};
 use tokio::sync::oneshot;
 
@@ -99,11 +98,11 @@ impl Actor {
 
     /// Readers decode and thereby check the update, on a thread of their own.
     fn answer_readers(&self, readers: Vec<oneshot::Sender<EncodedDocument>>, out: &mut Effects) {
-        let Ok(update) = self.room.document().encode_since(&StateVector::new()) else {
+        let Ok(update) = self.room.encode() else {
             out.broken = true;
             return;
         };
-        let document = EncodedDocument { kind: self.kind, update: update.into() };
+        let document = EncodedDocument { kind: self.kind, update, weight: self.room.size().weight() };
         for reply in readers {
             let _ = reply.send(document.clone());
         }

@@ -41,14 +41,14 @@ pub struct Edit {
     pub update: Bytes,
     /// State vector of the edits that are saved with it.
     pub saves: StateVector,
-    /// Number of bytes that follow, if this is a piece of a longer edit. The document has room for the whole
-    /// edit, or takes none of it.
-    pub bytes_behind: usize,
+    /// Weight of the pieces that follow, bytes, if this is a piece of a longer edit. The document has room
+    /// for the whole edit, or takes none of it.
+    pub weight_behind: usize,
 }
 
 /// The empty edit.
 impl Default for Edit {
     fn default() -> Edit {
-        Edit { update: Bytes::from_static(NOTHING), saves: StateVector::new(), bytes_behind: 0 }
+        Edit { update: Bytes::from_static(NOTHING), saves: StateVector::new(), weight_behind: 0 }
     }
 }

@@ -7,103 +7,157 @@ use tokio::sync::mpsc;
 
 use super::actor::{Actor, End};
 use super::state::Effects;
+use crate::memory;
 use crate::outbox::CloseReason;
-use crate::save::buffer::SaveBuffer;
-use crate::save::job::{Ask, Job, Saved};
+use crate::save::job::{Ask, Capture, Job, Saved, StateNeed};
+use crate::save::load::Size;
 use crate::save::ticker::Ticker;
 
 /// Saves of one room, one at a time.
 #[derive(Debug)]
 pub(super) struct Saving {
-    ticker: Ticker,
-    /// Id of the last log entry that the state in the cluster contains, as far as this service knows.
-    covers: LogId,
-    /// The encoded document, without the updates since the last handover. The running save has it meanwhile.
-    buffer: SaveBuffer,
-    running: Option<JoinHandle<(Saved, SaveBuffer)>>,
+    pub(super) ticker: Ticker,
+    /// Id of the last log entry in the state that the room wrote or merged last.
+    pub(super) covers: LogId,
+    /// True if the document was edited since the last save began.
+    is_modified: bool,
+    /// True if the document was edited since it was opened.
+    was_modified: bool,
+    /// True if the log may lack edits of the document.
+    doubts_log: bool,
+    /// True if the last save was that of a closing document, and has succeeded.
+    has_saved_last: bool,
+    running: Option<Running>,
+}
+
+#[derive(Debug)]
+struct Running {
+    job: JoinHandle<(Saved, Job)>,
     asks: mpsc::Receiver<Ask>,
-    ask: mpsc::Sender<Ask>,
+    /// Size of the edits since the last state, when the save got the content.
+    captured: Size,
 }
 
 /// Events of a running save.
 pub(super) enum SaveWake {
     Ask(Ask),
-    Done(Saved),
+    /// The result, the job as it ended, and the size of the edits in its state.
+    Done(Saved, Option<Box<Job>>, Size),
 }
 
 impl Saving {
-    /// Makes the saves of a document with this encoded form. The state in the cluster contains the log up to
-    /// `covers`.
-    pub(super) fn new(every: Duration, buffer: SaveBuffer, covers: LogId, now: Instant) -> Saving {
-        let (ask, asks) = mpsc::channel(1);
-        Saving { ticker: Ticker::new(every, now), covers, buffer, running: None, asks, ask }
+    /// Makes the saves of a document whose state in the cluster contains the log up to `covers`.
+    pub(super) fn new(every: Duration, covers: LogId, now: Instant) -> Saving {
+        let (is_modified, was_modified, doubts_log, has_saved_last, running) = Default::default();
+        Saving {
+            ticker: Ticker::new(every, now),
+            covers,
+            is_modified,
+            was_modified,
+            doubts_log,
+            has_saved_last,
+            running,
+        }
     }
 
-    pub(super) fn changed(&mut self, now: Instant) {
+    /// Records an edit.
+    pub(super) fn modified(&mut self, now: Instant) {
+        (self.is_modified, self.was_modified) = (true, true);
         self.ticker.changed(now);
     }
 
-    pub(super) fn is_busy(&self) -> bool {
-        self.ticker.is_busy()
+    /// Records that the cluster may have lost edits, as in a failover. Their authors publish them again, but
+    /// may be gone. Then only this room has them.
+    pub(super) fn doubt_log(&mut self, now: Instant) {
+        if self.was_modified {
+            self.doubts_log = true;
+            self.ticker.changed(now);
+        }
+    }
+
+    /// Returns true if the last save was that of a closing document, and has succeeded.
+    pub(super) fn has_saved_last(&self) -> bool {
+        self.has_saved_last
     }
 
     /// Waits for the next request of the running save, or for its end. It is cancel safe.
     pub(super) async fn next(&mut self) -> SaveWake {
-        let Some(running) = &mut self.running else { return std::future::pending().await };
-        tokio::select! {
+        let Some(Running { job, asks, captured }) = &mut self.running else {
+            return std::future::pending().await;
+        };
+        let done = tokio::select! {
             biased;
-            Some(ask) = self.asks.recv() => SaveWake::Ask(ask),
-            ended = running => {
-                self.running = None;
-                let (saved, buffer) = ended
-                    .unwrap_or_else(|panicked| (Saved::Damaged(panicked.to_string()), SaveBuffer::default()));
-                self.buffer = buffer;
-                SaveWake::Done(saved)
+            Some(ask) = asks.recv() => return SaveWake::Ask(ask),
+            ended = job => match ended {
+                Ok((saved, job)) => SaveWake::Done(saved, Some(Box::new(job)), *captured),
+                Err(panicked) => SaveWake::Done(Saved::Damaged(panicked.to_string()), None, *captured),
             }
-        }
+        };
+        self.running = None;
+        done
     }
 }
 
-/// Stops the running save. It would save a document that was closed or loaded again.
-impl Drop for Saving {
+/// Stops the save. It would save a document that was closed or loaded again.
+impl Drop for Running {
     fn drop(&mut self) {
-        if let Some(running) = &self.running {
-            running.abort();
-        }
+        self.job.abort();
     }
 }
 
 impl Actor {
-    /// Starts a save if it is time, or if the document is being closed and has unsaved changes.
-    pub(super) fn start_save(&mut self, is_last: bool, now: Instant) {
+    /// Starts a save if it is time, or if the document is being closed and has edits that are in no state.
+    pub(super) async fn start_save(&mut self, is_last: bool, now: Instant) -> Result<(), End> {
+        let has_log = self.room.size().log().bytes > 0;
+        if is_last && has_log && !self.saving.ticker.is_busy() {
+            self.saving.ticker.changed(now);
+        }
         let starts = if is_last { self.saving.ticker.start_now(now) } else { self.saving.ticker.start(now) };
         if !starts {
-            return;
+            return Ok(());
         }
-        let job = Job {
+        self.load().await?;
+        self.saving.has_saved_last = false;
+        self.room.unlogged().begin_save();
+        let is_urgent = std::mem::take(&mut self.saving.doubts_log) || is_last;
+        let (room, asks) = mpsc::channel(1);
+        let mut job = Job {
             client: self.context.client.clone(),
-            document_client: self.document_client.clone(),
+            memory: self.context.memory.clone(),
             id: self.id.clone(),
             kind: self.kind,
+            weight: self.room.size().weight(),
             holder: self.context.holder.clone(),
-            buffer: std::mem::take(&mut self.saving.buffer),
             covers: self.saving.covers,
+            position: self.position,
+            state: if is_urgent { StateNeed::Urgent } else { self.room.size().need() },
+            is_modified: std::mem::take(&mut self.saving.is_modified),
             is_last,
-            room: self.saving.ask.clone(),
+            room,
         };
-        self.saving.running = Some(task::spawn(job.run()));
-    }
-
-    pub(super) fn on_save(&mut self, wake: SaveWake, now: Instant, out: &mut Effects) -> Result<(), End> {
-        match wake {
-            SaveWake::Ask(ask) => self.answer_save(ask, now, out),
-            SaveWake::Done(saved) => return self.end_save(saved, now, out),
-        }
+        let job = task::spawn(async move { (job.run().await, job) });
+        self.saving.running = Some(Running { job, asks, captured: Size::default() });
         Ok(())
     }
 
-    fn answer_save(&mut self, ask: Ask, now: Instant, out: &mut Effects) {
-        let started_at = Instant::now();
+    pub(super) async fn on_save(
+        &mut self,
+        wake: SaveWake,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), End> {
+        match wake {
+            SaveWake::Ask(ask) => self.answer_save(ask, now, out).await,
+            SaveWake::Done(saved, job, captured) => {
+                if let Some(job) = job {
+                    self.take_back(&job, &saved);
+                }
+                self.end_save(saved, captured, now, out)
+            }
+        }
+    }
+
+    async fn answer_save(&mut self, ask: Ask, now: Instant, out: &mut Effects) -> Result<(), End> {
         // A save that has given up no longer waits for its answer.
         match ask {
             Ask::Merge(updates, reply) => {
@@ -114,30 +168,54 @@ impl Actor {
                 self.room.read_state(&state, out);
                 let _ = reply.send(());
             }
-            Ask::HandOver(reply) => {
-                let _ = reply.send(self.room.hand_over());
-            }
+            Ask::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
+            // Its state would lack entries that are trimmed.
+            Ask::Capture { .. } if self.room.is_overflowed() => {}
+            Ask::Capture { with_state, reply } => match self.capture(with_state).await? {
+                Some(capture) => _ = reply.send(capture),
+                None => out.broken = true,
+            },
         }
-        self.context.metrics.snapshot_stall.observe(started_at.elapsed());
+        self.context.metrics.snapshot_stall.observe(now.elapsed());
+        Ok(())
     }
 
-    fn end_save(&mut self, saved: Saved, now: Instant, out: &mut Effects) -> Result<(), End> {
+    /// Reads the document. The edits of this room wait meanwhile, but not those of other rooms.
+    async fn capture(&mut self, with_state: bool) -> Result<Option<Capture>, End> {
+        if let Some(running) = &mut self.saving.running {
+            running.captured = self.room.size().log();
+        }
+        let document = self.room.lend();
+        let reading = move || (Capture::of(&document, with_state).ok(), document);
+        let (capture, document) = memory::work(self.room.size().weight(), reading).await?;
+        self.room.give(document);
+        Ok(capture)
+    }
+
+    /// Records how far a save has read, and keeps for the next one what it has not done.
+    fn take_back(&mut self, job: &Job, saved: &Saved) {
+        self.saving.covers = job.covers;
+        self.position = self.position.max(job.position);
+        let is_written = matches!(saved, Saved::Written(_));
+        self.saving.has_saved_last = is_written && job.is_last;
+        self.saving.is_modified |= job.is_modified && matches!(saved, Saved::Failed(_));
+        self.saving.doubts_log |= job.state == StateNeed::Urgent && !is_written;
+    }
+
+    fn end_save(&mut self, saved: Saved, captured: Size, now: Instant, out: &mut Effects) -> Result<(), End> {
         let metrics = &self.context.metrics;
-        self.room.note_bytes(self.saving.buffer.bytes());
         match saved {
-            Saved::Written { covers, is_readable } => {
-                if is_readable {
-                    self.snapshot_check.written();
-                }
-                let bytes = self.saving.buffer.state().len();
-                tracing::debug!(document = %self.id, %covers, bytes, "a document is saved");
+            Saved::Written(state) => {
+                tracing::debug!(document = %self.id, position = %self.position, ?state, "a document is saved");
                 metrics.snapshots_total.add(1);
-                self.saving.covers = covers;
-                self.position = self.position.max(covers);
+                if let Some(state) = state {
+                    metrics.states_total.add(1);
+                    self.room.size_mut().measured(state, captured, now);
+                    self.room.unlogged().forget_saved();
+                }
                 self.saving.ticker.done(now);
             }
-            Saved::ByAnother { all: true } => self.saving.ticker.done(now),
-            Saved::ByAnother { all: false } => self.saving.ticker.failed(now),
+            Saved::ByAnother => self.saving.ticker.failed(now),
             Saved::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             Saved::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "no snapshot can be taken");
@@ -145,12 +223,11 @@ impl Actor {
                 self.saving.ticker.failed(now);
                 out.broken = true;
             }
-            Saved::Failed(error) => {
-                tracing::warn!(document = %self.id, %error, "a document is not saved; its log has every edit");
+            Saved::Failed(why) => {
+                tracing::warn!(document = %self.id, why, "no snapshot is written; the log has every edit");
                 metrics.snapshot_failures_total.add(1);
                 self.saving.ticker.failed(now);
             }
-            Saved::NoRoom => self.saving.ticker.done(now),
         }
         Ok(())
     }

@@ -1,47 +1,71 @@
-//! One save from start to end. It runs in its own task. The room only hands over its new updates, and merges
-//! those that it has missed, a few at a time.
+//! One save from start to end. It runs in its own task. The room only merges the updates that it has missed,
+//! a few at a time, and gives its content.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use shared::client::document::{CatchUp, DocumentClient, LogId, State};
-use shared::client::{Client, ClientError, Command, Watched};
-use shared::document::Kind;
+use shared::client::{Client, ClientError, Command};
+use shared::document::guard::Broken;
+use shared::document::sheet::Workbook;
+use shared::document::update::Update;
+use shared::document::{Document, Kind, READ_ONLY_CLIENT, text};
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
-use shared::resp::Value;
 use shared::rt::task;
 use shared::rt::time::now_ms;
 use tokio::sync::{mpsc, oneshot};
 
-use super::buffer::{RecentUpdates, SaveBuffer};
-use super::snapshot::{self, Damaged, Snapshot};
+use super::changes::{self, Change};
+use super::load::Size;
+use super::snapshot::{self, Stored};
 use super::{foreign, lease};
 use crate::catalog::{Catalog, CatalogError, Found, Meta};
+use crate::export::{self, ExportError};
+use crate::memory::{self, Memory};
 
-/// Number of attempts of a save. An attempt fails if another service has written meanwhile.
-const TRIES: usize = 4;
+/// Number of attempts of a save. An attempt fails if another client has written meanwhile.
+const TRIES: usize = 6;
 
 /// Input of a save.
 #[derive(Debug)]
 pub struct Job {
     /// Client of the cluster.
     pub client: Client,
-    /// Access to the document's state, log and channel.
-    pub document_client: DocumentClient,
+    /// The memory for copies of the document.
+    pub memory: Arc<Memory>,
     /// Id of the document.
     pub id: DocumentId,
     /// Kind of the document.
     pub kind: Kind,
+    /// Weight of the document, bytes.
+    pub weight: usize,
     /// Name of this service as holder of the lease.
     pub holder: String,
-    /// The encoded document, without the room's updates since the last handover.
-    pub buffer: SaveBuffer,
-    /// Id of the last log entry in the state that this service wrote or read last.
+    /// Id of the last log entry in the state that the room wrote or merged last.
     pub covers: LogId,
+    /// Id of a log entry. The room certainly has the log up to it.
+    pub position: LogId,
+    /// Need for a new state.
+    pub state: StateNeed,
+    /// True if the document was edited since the last save.
+    pub is_modified: bool,
     /// True if the document is being closed, so that the save must release the lease.
     pub is_last: bool,
     /// Channel for requests to the room.
     pub room: mpsc::Sender<Ask>,
+}
+
+/// The need of a save to write the state too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StateNeed {
+    /// The snapshot is enough.
+    None,
+    /// The log has grown. The holder of the lease writes the state.
+    Wanted,
+    /// This service writes the state, whoever has the lease.
+    Urgent,
 }
 
 /// Requests of a save to its room.
@@ -51,33 +75,75 @@ pub enum Ask {
     Merge(Vec<Bytes>, oneshot::Sender<()>),
     /// Merges this state.
     MergeState(Bytes, oneshot::Sender<()>),
-    /// Hands over the updates that the document applied since the last handover.
-    HandOver(oneshot::Sender<RecentUpdates>),
+    /// Tells if the room has heard updates before this save that were not in the log.
+    HasUnlogged(oneshot::Sender<bool>),
+    /// Gives the content of the document. The room does not answer if it must load the document again.
+    Capture {
+        /// True if the state is needed too.
+        with_state: bool,
+        /// The content.
+        reply: oneshot::Sender<Capture>,
+    },
+}
+
+/// The content of a document at one moment.
+#[derive(Debug)]
+pub struct Capture {
+    content: Content,
+    state: Option<Encoded>,
+}
+
+#[derive(Debug)]
+enum Content {
+    Text(String),
+    Sheet(Box<Workbook>),
+}
+
+#[derive(Debug)]
+struct Encoded {
+    update: Vec<u8>,
+    known: StateVector,
+    /// Updates that wait for others. They are not part of the state, so the log must keep them.
+    waiting: Vec<Vec<u8>>,
+    least_weight: usize,
+}
+
+impl Capture {
+    /// Reads a document. This takes time in proportion to its weight.
+    ///
+    /// # Errors
+    ///
+    /// The document is broken.
+    pub fn of(document: &Document, with_state: bool) -> Result<Capture, Broken> {
+        let content = match document.kind() {
+            Kind::Text => Content::Text(text::plain(document)?),
+            Kind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?)),
+        };
+        let encode = || {
+            Ok(Encoded {
+                update: document.encode_since(&StateVector::new())?,
+                known: document.state_vector(),
+                waiting: document.waiting().map(<[u8]>::to_vec).collect(),
+                least_weight: document.least_weight(),
+            })
+        };
+        Ok(Capture { content, state: with_state.then(encode).transpose()? })
+    }
 }
 
 /// Result of a save.
 #[derive(Debug)]
 pub enum Saved {
-    /// The snapshot was written.
-    Written {
-        /// The last log entry that it contains.
-        covers: LogId,
-        /// True if the readable snapshot was written too. A sheet that takes too long to compute has none.
-        is_readable: bool,
-    },
+    /// The snapshot was written. If the state was written too, this is its size.
+    Written(Option<Size>),
     /// Another service has the lease.
-    ByAnother {
-        /// True if the log is empty, so that the other service has saved everything.
-        all: bool,
-    },
+    ByAnother,
     /// The document was deleted.
     Deleted,
     /// The document is damaged and must be loaded again.
     Damaged(String),
-    /// A request to the cluster failed. The log still has every edit.
-    Failed(ClientError),
-    /// The room is closed.
-    NoRoom,
+    /// Nothing was written, for this reason. The log still has every edit.
+    Failed(String),
 }
 
 enum Stop {
@@ -87,192 +153,202 @@ enum Stop {
 
 impl From<ClientError> for Stop {
     fn from(error: ClientError) -> Stop {
-        Stop::Saved(Saved::Failed(error))
+        Stop::Saved(Saved::Failed(error.to_string()))
     }
 }
 
-impl From<Damaged> for Stop {
-    fn from(damaged: Damaged) -> Stop {
-        Stop::Saved(Saved::Damaged(damaged.to_string()))
+impl From<CatalogError> for Stop {
+    fn from(error: CatalogError) -> Stop {
+        Stop::Saved(match error {
+            CatalogError::Damaged(why) => Saved::Damaged(why),
+            other => Saved::Failed(other.to_string()),
+        })
     }
 }
 
 impl Job {
-    /// Saves the document. Returns the result, and the encoded document for the next save.
-    pub async fn run(mut self) -> (Saved, SaveBuffer) {
-        let saved = self.save().await;
-        (saved, self.buffer)
-    }
-
-    async fn save(&mut self) -> Saved {
+    /// Saves the document. Afterwards `covers` and `position` tell how far the room has read.
+    pub async fn run(&mut self) -> Saved {
         for _ in 0..TRIES {
             match self.attempt().await {
                 Ok(saved) | Err(Stop::Saved(saved)) => return saved,
                 Err(Stop::Again) => {}
             }
         }
-        Saved::Failed(ClientError::Deadline("other services write this document all the time".into()))
+        Saved::Failed("others write this document all the time".into())
     }
 
     async fn attempt(&mut self) -> Result<Saved, Stop> {
-        let knows = self.gather().await?;
-        if !lease::take(&self.client, &self.id, &self.holder).await? {
-            if self.buffer.is_long() {
-                self.encode(knows).await?;
-            }
-            let left = self.client.call(Command::new("XLEN").key(self.id.log_key())).await?;
-            return Ok(Saved::ByAnother { all: left.as_int() == Some(0) });
+        // The keys are read before the log. So the room gets all that their writers knew.
+        let (stored, lease) =
+            Stored::read(&self.client, &self.id, lease::take(&self.id, &self.holder)).await?;
+        let has_lease = lease::is_held(&lease, &self.holder);
+        let found = stored.found();
+        if found == Found::Deleted {
+            return Ok(Saved::Deleted);
         }
-        let content = self.document_client.read_log_since(self.covers).await?;
+        if stored.is_foreign().await? {
+            foreign::take(&self.client, &self.memory, &self.id).await?;
+            return Err(Stop::Again);
+        }
+        let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
+        self.catch_up(&stored, with_state).await?;
+        if !with_state && self.ask(Ask::HasUnlogged).await? {
+            self.state = StateNeed::Urgent;
+            return Err(Stop::Again);
+        }
+        if !with_state && !has_lease {
+            return Ok(Saved::ByAnother);
+        }
+        let permit =
+            self.memory.copy(if with_state || self.kind == Kind::Sheet { self.weight } else { 0 }).await?;
+        let Capture { content, state } = self.ask(|reply| Ask::Capture { with_state, reply }).await?;
+        let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
+        let mut size = None;
+        if let Some(state) = state {
+            let (writes, written) = self.state_commands(state).await?;
+            commands.extend(writes);
+            size = Some(written);
+        }
+        drop(permit);
+        commands.extend(self.note_modified(found, self.is_modified || differs).await?);
+        commands.extend(match (has_lease, self.is_last) {
+            (false, _) => None,
+            (true, false) => Some(lease::renew(&self.id, &self.holder)),
+            (true, true) => Some(lease::release(&self.id)),
+        });
+        if !stored.replace(&self.client, commands).await? {
+            // Another service has saved, another program has written the text, or the title has changed.
+            return Err(Stop::Again);
+        }
+        if with_state {
+            self.covers = self.position;
+        }
+        Ok(Saved::Written(size))
+    }
+
+    /// Sends the room what it may lack of the cluster's state and log.
+    async fn catch_up(&mut self, stored: &Stored, with_state: bool) -> Result<(), Stop> {
+        let log = DocumentClient::new(&self.client, &self.id);
+        let covers = stored.covers().unwrap_or(LogId::START);
+        // What is to be trimmed is read again. After a failover, new entries may have ids that were passed.
+        let mut content = match (with_state, covers == self.covers) {
+            (false, _) => log.read_log_since(self.position).await?,
+            (true, true) => log.read_log_since(covers).await?,
+            (true, false) => log.load().await?,
+        };
+        if with_state && content.position == covers {
+            // The new state must have another header than the old one.
+            self.client.call(log.log_command(&[0, 0]).idempotent()).await?;
+            let again = log.read_log_since(covers).await?;
+            content = CatchUp { state: again.state.or(content.state), ..again };
+        }
         #[cfg(feature = "sim")]
-        let content =
-            if is_blind() { CatchUp { state: None, entries: Vec::new(), ..content } } else { content };
-        let covers = self.merge(content).await?;
-        let meta = self.meta().await?;
-        let knows = self.gather().await?;
-        self.encode(knows).await?;
-        let (kind, state) = (self.kind, self.buffer.state().clone());
-        let snapshot = blocking(move || snapshot::take(kind, state)).await??;
-        self.write(covers, &meta, snapshot).await
-    }
-
-    /// Gets the new updates from the room, and returns the room's state vector.
-    async fn gather(&mut self) -> Result<StateVector, Stop> {
-        let (reply, recent) = oneshot::channel();
-        let RecentUpdates { updates, knows } = self.ask(Ask::HandOver(reply), recent).await?;
-        self.buffer.extend(updates);
-        Ok(knows)
-    }
-
-    async fn encode(&mut self, knows: StateVector) -> Result<(), Stop> {
-        let (kind, buffer) = (self.kind, std::mem::take(&mut self.buffer));
-        self.buffer = blocking(move || buffer.encode(kind, &knows)).await??;
+        if shared::rt::sim::strikes("blind-snapshot-overwrite") {
+            (content.state, content.entries) = (None, Vec::new());
+        }
+        if let Some(State { covers, update }) = content.state {
+            self.ask(|reply| Ask::MergeState(update, reply)).await?;
+            self.covers = covers;
+        }
+        for entries in content.entries.chunks(ROOM_BATCH_MESSAGES) {
+            let updates = entries.iter().map(|entry| entry.update.clone()).collect();
+            self.ask(|reply| Ask::Merge(updates, reply)).await?;
+        }
+        self.position = content.position;
         Ok(())
     }
 
-    /// Sends the room everything that was read and that the room has missed. Returns the id of the last log
-    /// entry that the room then has. Also updates `covers` if there is a new state.
-    async fn merge(&mut self, content: CatchUp) -> Result<LogId, Stop> {
-        if let Some(state) = content.state {
-            let (reply, merged) = oneshot::channel();
-            self.ask(Ask::MergeState(state.update, reply), merged).await?;
-            self.covers = state.covers;
-        }
-        let buffer = std::mem::take(&mut self.buffer);
-        let unheard;
-        (unheard, self.buffer) = blocking(move || (buffer.unheard(content.entries), buffer)).await?;
-        for updates in unheard.chunks(ROOM_BATCH_MESSAGES) {
-            let (reply, merged) = oneshot::channel();
-            self.ask(Ask::Merge(updates.to_vec(), reply), merged).await?;
-        }
-        Ok(content.position)
+    /// Makes the commands that write the snapshot. Also returns true if it differs from the stored one.
+    async fn snapshot_commands(
+        &self,
+        stored: &Stored,
+        content: Content,
+        with_state: bool,
+    ) -> Result<(Vec<Command>, bool), Stop> {
+        let (id, kind, shows, old) = (self.id.clone(), self.kind, self.position, stored.readable().clone());
+        let readable = match content {
+            Content::Text(text) => text,
+            Content::Sheet(workbook) => match task::spawn_blocking(move || export::csv(&workbook)).await {
+                Ok(Ok(csv)) => csv,
+                // The older snapshot stays.
+                Ok(Err(ExportError::NotComputed)) => {
+                    return Ok((
+                        old.is_null().then(|| snapshot::note_none(&id)).into_iter().collect(),
+                        false,
+                    ));
+                }
+                Ok(Err(error)) => return Err(Stop::Saved(Saved::Damaged(error.to_string()))),
+                Err(panicked) => return Err(Stop::Saved(Saved::Damaged(panicked.to_string()))),
+            },
+        };
+        let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
+        // Comparing words takes about as long as loading a document with this weight.
+        let writing = memory::work(bytes * 8, move || {
+            let mut commands = snapshot::write(&id, kind, &readable, shows, with_state);
+            match (kind, old.as_str()) {
+                (Kind::Text, Some(old)) => {
+                    commands.extend(Change::typed(old, &readable, now_ms()).commands(&id))
+                }
+                (Kind::Text, None) => commands.push(changes::forget(&id)),
+                (Kind::Sheet, _) => {}
+            }
+            (commands, old.as_str() != Some(&readable))
+        });
+        Ok(writing.await?)
     }
 
-    async fn meta(&self) -> Result<Meta, Stop> {
-        match Catalog::new(self.client.clone()).find(&self.id).await {
-            Ok(Found::Document(meta)) => Ok(meta),
-            Ok(Found::Nothing) => Ok(Meta { kind: self.kind, ..Meta::of_unknown(&self.id, now_ms()) }),
-            Ok(Found::Deleted) => Err(Stop::Saved(Saved::Deleted)),
-            Err(CatalogError::Cluster(error)) => Err(error.into()),
-            Err(other) => Err(Stop::Saved(Saved::Damaged(other.to_string()))),
-        }
+    /// Checks that a state can be loaded. Returns the commands that replace the log by it, and its size.
+    async fn state_commands(&self, state: Encoded) -> Result<(Vec<Command>, Size), Stop> {
+        let (id, kind, covers) = (self.id.clone(), self.kind, self.position);
+        let log = DocumentClient::new(&self.client, &self.id);
+        let writing = memory::work(self.weight, move || {
+            let Encoded { update, known, waiting, least_weight } = state;
+            let (weight, _) = Update::measure(&update).ok()?;
+            Document::load(kind, READ_ONLY_CLIENT, &update)
+                .ok()
+                .filter(|copy| copy.state_vector() == known)?;
+            let mut commands = vec![
+                Command::new("SET").key(id.state_key()).arg(State::encode(covers, &update)),
+                Command::new("XTRIM").key(id.log_key()).arg("MINID").arg(covers.next().to_string()),
+            ];
+            commands.extend(waiting.iter().map(|update| log.log_command(update)));
+            let waiting: usize = waiting.iter().map(|update| Size::of_entry(update).weight).sum();
+            Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
+        });
+        writing.await?.ok_or_else(|| Stop::Saved(Saved::Damaged("the state cannot be read back".into())))
     }
 
-    async fn write(&mut self, covers: LogId, meta: &Meta, snapshot: Snapshot) -> Result<Saved, Stop> {
+    /// Moves a modified document to the top of its list. Returns the commands for its metadata.
+    async fn note_modified(&self, found: Found, is_modified: bool) -> Result<Vec<Command>, Stop> {
         let now = now_ms();
+        let (meta, mut commands) = match found {
+            Found::Document(_) if !is_modified => return Ok(Vec::new()),
+            Found::Document(meta) if meta.created > 0 => (meta, Vec::new()),
+            // A document that nobody created gets its fields now.
+            _ => {
+                let meta = Meta { kind: self.kind, ..Meta::of_unknown(&self.id, now) };
+                let commands = meta.set_missing();
+                (meta, commands)
+            }
+        };
+        commands.push(Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string()));
         // The document is listed first. The list skips documents that do not exist, but nobody would find a
         // document that is saved and not listed.
         match Catalog::new(self.client.clone()).list_as(&self.id, &meta.workspace, now).await {
-            Ok(()) => {}
             // Another program keeps a different value at the list's key. This is no reason to leave documents
             // unsaved.
             Err(CatalogError::Cluster(ClientError::Server(error))) => {
                 tracing::error!(document = %self.id, workspace = meta.workspace, %error, "the document is not listed");
             }
-            Err(CatalogError::Cluster(error)) => return Err(error.into()),
-            Err(other) => return Err(Stop::Saved(Saved::Damaged(other.to_string()))),
+            listed => listed?,
         }
-        let commands = self.commands(covers, meta, &snapshot, now);
-        let deleted = Command::new("HEXISTS").key(self.id.meta_key()).arg("deleted");
-        let reads =
-            [&[self.document_client.state_header_command(), deleted][..], &foreign::questions(&self.id)]
-                .concat();
-        let watched = [self.id.state_key(), self.id.meta_key(), self.id.snapshot_key()];
-        let expected = self.covers;
-        let decide = |values: &[Value]| {
-            let header = values.first().and_then(Value::as_bytes).unwrap_or_default();
-            let is_expected = match header {
-                [] => expected == LogId::START,
-                header => State::decode_header(header) == Ok(expected),
-            };
-            let is_ours = match values.get(2..) {
-                Some([readable, digest]) => !foreign::is_foreign(readable, digest, !header.is_empty()),
-                _ => true,
-            };
-            #[cfg(feature = "sim")]
-            let is_expected = is_expected || is_blind();
-            let is_alive = values.get(1).and_then(Value::as_int) == Some(0);
-            (is_expected && is_alive && is_ours).then_some(commands)
-        };
-        let watched = match self.client.watched(&watched, reads, decide).await {
-            // Another program keeps a different type of value at the readable key.
-            Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Watched::NotWanted,
-            watched => watched?,
-        };
-        if !matches!(watched, Watched::Done(_)) {
-            // Another service has saved, another program has written the text, or the title has changed.
-            // Start again from the new values.
-            foreign::take(&self.client, &self.id).await.map_err(|error| match error {
-                CatalogError::Cluster(error) => Stop::from(error),
-                other => Stop::Saved(Saved::Damaged(other.to_string())),
-            })?;
-            self.covers = LogId::START;
-            let content = self.document_client.load().await?;
-            self.merge(content).await?;
-            return Err(Stop::Again);
-        }
-        Ok(Saved::Written { covers, is_readable: snapshot.readable.is_some() })
+        Ok(commands)
     }
 
-    fn commands(&self, covers: LogId, meta: &Meta, snapshot: &Snapshot, now: u64) -> Vec<Command> {
-        let state = State::encode(covers, &snapshot.state);
-        let trim = covers.next().to_string();
-        let mut commands = Vec::new();
-        if let Some(readable) = &snapshot.readable {
-            commands.push(Command::new("SET").key(self.id.snapshot_key()).arg(readable));
-            commands.push(foreign::note_digest(&self.id, readable.as_bytes()));
-        }
-        commands.extend([
-            Command::new("SET").key(self.id.state_key()).arg(state),
-            Command::new("XTRIM").key(self.id.log_key()).arg("MINID").arg(trim),
-        ]);
-        // Updates that wait for others are not part of the state, so the log keeps them.
-        commands.extend(self.buffer.since().iter().map(|update| self.document_client.log_command(update)));
-        let key = self.id.meta_key();
-        commands.push(Command::new("HSET").key(&key).arg("modified").arg(now.to_string()));
-        // A document that nobody created gets its fields now. A document that was renamed meanwhile keeps its
-        // new title.
-        commands.extend(meta.set_missing());
-        if self.is_last {
-            commands.push(Command::new("DEL").key(self.id.lease_key()));
-        }
-        commands
+    async fn ask<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, Stop> {
+        let (reply, answer) = oneshot::channel();
+        let _ = self.room.send(ask(reply)).await;
+        answer.await.map_err(|_| Stop::Saved(Saved::Failed("the document is loaded anew".into())))
     }
-
-    async fn ask<T>(&self, ask: Ask, answer: oneshot::Receiver<T>) -> Result<T, Stop> {
-        self.room.send(ask).await.map_err(|_| Stop::Saved(Saved::NoRoom))?;
-        answer.await.map_err(|_| Stop::Saved(Saved::NoRoom))
-    }
-}
-
-/// Returns true if a planted fault makes this save overwrite the state without merging it.
-#[cfg(feature = "sim")]
-fn is_blind() -> bool {
-    shared::rt::sim::strikes("blind-snapshot-overwrite")
-}
-
-/// Runs work on a blocking thread.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Stop> {
-    let done = task::spawn_blocking(work).await;
-    done.map_err(|panicked| Stop::Saved(Saved::Damaged(panicked.to_string())))
 }

@@ -1,15 +1,22 @@
-//! Loads a document from its state and log, without entries that would break it.
+//! Loads a document from its state and log, without entries that would break it. It is weighed first, so that
+//! nothing is loaded for which there is no memory.
 
 use bytes::Bytes;
-use shared::client::document::{CatchUp, DocumentClient, LogId, State};
+use shared::client::document::{CatchUp, DocumentClient, LogId};
 use shared::client::{Client, ClientError, Command};
-use shared::document::{Document, Kind, READ_ONLY_CLIENT, rebuild};
-use shared::limits::PIECE_BYTES;
+use shared::document::sheet::genesis::genesis;
+use shared::document::update::Update;
+use shared::document::{BadUpdate, Document, Kind, READ_ONLY_CLIENT, rebuild};
+use shared::limits::LOG_PAGE_ENTRIES;
 use shared::names::DocumentId;
-use shared::rt::task;
+use shared::protocol::StateVector;
+use shared::protocol::state_vector::ClientId;
 
-use super::buffer::{SaveBuffer, with_first_sheet};
 use crate::catalog::{CatalogError, Found};
+use crate::memory::{self, Memory};
+
+/// An empty update: no blocks, no deletions.
+const EMPTY: &[u8] = &[0, 0];
 
 /// A whole document as bytes, for readers.
 #[derive(Debug, Clone)]
@@ -18,6 +25,91 @@ pub struct EncodedDocument {
     pub kind: Kind,
     /// The whole document as one Yjs v1 update.
     pub update: Bytes,
+    /// Memory that it takes when it is loaded, bytes.
+    pub weight: usize,
+}
+
+/// The size of a state, or of log entries.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Size {
+    /// Length of the encoding.
+    pub bytes: usize,
+    /// Memory in a loaded document, bytes.
+    pub weight: usize,
+}
+
+impl Size {
+    /// Returns the size of a log entry. One that is not valid is never applied, and has no weight.
+    pub fn of_entry(update: &[u8]) -> Size {
+        Size { bytes: update.len(), weight: Update::measure(update).map_or(0, |(weight, _)| weight.growth()) }
+    }
+}
+
+impl std::ops::AddAssign for Size {
+    fn add_assign(&mut self, other: Size) {
+        self.bytes += other.bytes;
+        self.weight += other.weight;
+    }
+}
+
+/// State and log of a document, with their sizes.
+#[derive(Debug)]
+pub struct Weighed {
+    /// State and log. The log has no empty updates, unless they make it long.
+    pub content: CatchUp,
+    /// Size of the state.
+    pub state: Size,
+    /// Size of the log.
+    pub log: Size,
+    /// State vector of the state.
+    pub known: StateVector,
+}
+
+impl Weighed {
+    /// Returns the weight of the document, bytes.
+    pub fn weight(&self) -> usize {
+        self.state.weight + self.log.weight
+    }
+
+    /// Returns the state if it is the whole document. Then it can be sent without being loaded.
+    pub fn whole(&self, kind: Kind) -> Option<&Bytes> {
+        let has_first_sheet =
+            || Update::measure(&genesis()).is_ok_and(|(_, first)| self.known.covers(&first));
+        let is_whole = self.content.entries.is_empty() && (kind == Kind::Text || has_first_sheet());
+        self.content.state.as_ref().map(|state| &state.update).filter(|_| is_whole)
+    }
+}
+
+/// Returns false for an empty update.
+pub fn is_edit(update: &[u8]) -> bool {
+    update != EMPTY
+}
+
+/// Weighs state and log.
+///
+/// # Errors
+///
+/// [`CatalogError::Damaged`] if the state is not valid. [`CatalogError::TooBig`] if the service has too
+/// little memory for the document.
+pub async fn weigh(memory: &Memory, mut content: CatchUp) -> Result<Weighed, CatalogError> {
+    if content.entries.len() < LOG_PAGE_ENTRIES {
+        content.entries.retain(|entry| is_edit(&entry.update));
+    }
+    let bytes =
+        state_of(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
+    let weighing = memory::work(bytes, move || {
+        let (weight, known) = Update::measure(state_of(&content)).map_err(damaged)?;
+        let (state, mut log) =
+            (Size { bytes: state_of(&content).len(), weight: weight.own }, Size::default());
+        content.entries.iter().for_each(|entry| log += Size::of_entry(&entry.update));
+        Ok::<_, CatalogError>(Weighed { content, state, log, known })
+    });
+    let weighed = weighing.await??;
+    // Entries may be in the log twice, and a state weighs less than the entries that it was made of.
+    if weighed.state.weight > memory.load_max() || weighed.log.weight > 2 * memory.load_max() {
+        return Err(CatalogError::TooBig(weighed.weight()));
+    }
+    Ok(weighed)
 }
 
 /// A document as loaded from the cluster.
@@ -25,52 +117,61 @@ pub struct EncodedDocument {
 pub struct Loaded {
     /// The document.
     pub document: Document,
-    /// The encoded document.
-    pub buffer: SaveBuffer,
-    /// Id of the last log entry that was read.
-    pub position: LogId,
-    /// Id of the last log entry that the state contains.
-    pub covers: LogId,
     /// Log entries that would break the document and must be removed.
     pub culprits: Vec<LogId>,
 }
 
-/// Merges state and log. Malformed and hostile entries are skipped.
+/// Merges state and log. Malformed and hostile entries are skipped. A sheet has at least its first sheet.
 ///
 /// # Errors
 ///
 /// [`CatalogError::Damaged`] if the state itself cannot be read.
 pub fn merge(kind: Kind, content: CatchUp) -> Result<Loaded, CatalogError> {
-    let damaged = |error: &dyn std::error::Error| CatalogError::Damaged(error.to_string());
-    let CatchUp { state, entries, position } = content;
-    let State { covers, update } = state.unwrap_or(State { covers: LogId::START, update: Bytes::new() });
-    // Copies a short state. It is kept as long as the document is open, and a slice would keep the whole
-    // buffer that was read from the socket.
-    let update = if update.len() < PIECE_BYTES { Bytes::copy_from_slice(&update) } else { update };
-    let buffer = SaveBuffer::new(update, entries.iter().map(|entry| entry.update.clone()).collect());
-    let mut document = buffer.load(kind).map_err(|bad| damaged(&bad))?;
-    let updates: Vec<&[u8]> = entries.iter().map(|entry| &entry.update[..]).collect();
+    merge_as(kind, READ_ONLY_CLIENT, content)
+}
+
+/// Like [`merge`], for a document that is edited with this client id.
+pub(super) fn merge_as(kind: Kind, client: ClientId, content: CatchUp) -> Result<Loaded, CatalogError> {
+    let state = state_of(&content);
+    let mut document = Document::load(kind, client, state).and_then(with_first_sheet).map_err(damaged)?;
+    let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
     let refused = document.apply_log(&updates).iter().filter(|applied| applied.is_err()).count();
     if !document.is_broken() {
         if refused > 0 {
             tracing::warn!(refused, "entries of a log are not applied: malformed or hostile");
         }
-        return Ok(Loaded { document, buffer, position, covers, culprits: Vec::new() });
+        return Ok(Loaded { document, culprits: Vec::new() });
     }
-    let state = buffer.state_or_empty();
-    let rebuilt = rebuild(kind, READ_ONLY_CLIENT, state, &updates).map_err(|bad| damaged(&bad))?;
-    let document = with_first_sheet(rebuilt.document).map_err(|bad| damaged(&bad))?;
-    let (culprits, sound): (Vec<_>, Vec<_>) =
-        entries.into_iter().enumerate().partition(|(at, _)| rebuilt.culprits.contains(at));
-    let culprits = culprits.into_iter().map(|(_, entry)| entry.id).collect();
-    let sound = sound.into_iter().map(|(_, entry)| entry.update).collect();
-    let buffer = SaveBuffer::new(buffer.state().clone(), sound);
-    Ok(Loaded { document, buffer, position, covers, culprits })
+    let rebuilt = rebuild(kind, client, state, &updates).map_err(damaged)?;
+    let culprits = rebuilt.culprits.iter().filter_map(|at| Some(content.entries.get(*at)?.id)).collect();
+    Ok(Loaded { document: with_first_sheet(rebuilt.document).map_err(damaged)?, culprits })
+}
+
+/// Adds the first sheet to a sheet document. All clients make it with the same bytes, and the service sends
+/// it to clients that do not know how.
+fn with_first_sheet(mut document: Document) -> Result<Document, BadUpdate> {
+    if document.kind() == Kind::Sheet {
+        document.apply(&genesis())?;
+    }
+    Ok(document)
+}
+
+fn state_of(content: &CatchUp) -> &[u8] {
+    content.state.as_ref().map(|state| &state.update[..]).filter(|state| !state.is_empty()).unwrap_or(EMPTY)
+}
+
+fn damaged(why: impl ToString) -> CatalogError {
+    CatalogError::Damaged(why.to_string())
 }
 
 /// Loads a document that is not open here, for a reader.
+///
+/// # Errors
+///
+/// The document does not exist, is damaged or too big, or a request to the cluster failed.
 pub async fn encoded(
     client: &Client,
+    memory: &Memory,
     id: &DocumentId,
     found: Found,
 ) -> Result<EncodedDocument, CatalogError> {
@@ -80,12 +181,14 @@ pub async fn encoded(
         Found::Nothing if content.state.is_some() || !content.entries.is_empty() => Kind::Text,
         Found::Nothing | Found::Deleted => return Err(CatalogError::Unknown(id.clone())),
     };
-    let merged = task::spawn_blocking(move || {
-        let loaded = merge(kind, content)?;
-        loaded.document.snapshot().map_err(|broken| CatalogError::Damaged(broken.to_string()))
-    });
-    let update = merged.await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))??;
-    Ok(EncodedDocument { kind, update: update.into() })
+    let weighed = weigh(memory, content).await?;
+    let weight = weighed.weight();
+    if let Some(update) = weighed.whole(kind).cloned() {
+        return Ok(EncodedDocument { kind, update, weight });
+    }
+    let encode =
+        move || merge(kind, weighed.content)?.document.encode_since(&StateVector::new()).map_err(damaged);
+    Ok(EncodedDocument { kind, update: memory.with_copy(weight, encode).await??.into(), weight })
 }
 
 /// Removes log entries that would break the document of every reader.
@@ -105,7 +208,7 @@ pub async fn remove_culprits(
 
 #[cfg(test)]
 mod tests {
-    use shared::client::document::LogEntry;
+    use shared::client::document::{LogEntry, State};
     use shared::document::text;
     use yrs::{Doc, Text, Transact, WriteTxn};
 
@@ -135,7 +238,6 @@ mod tests {
         };
         let loaded = merge(Kind::Text, content).unwrap();
         assert_eq!(text::plain(&loaded.document).unwrap(), "abc");
-        assert_eq!((loaded.position.sequence, loaded.covers.sequence), (3, 1));
     }
 
     #[test]

@@ -1,49 +1,162 @@
-//! A snapshot: the readable form and the state of a document at one moment. The state is decoded again before
-//! it is written.
+//! The readable snapshot `doc:{ID}`, and the keys that are written with it.
+//!
+//! The service recognises its own snapshot by a digest (field `snapshot` of `doc:{ID}:meta`), which is
+//! written in the same transaction. A value with another digest comes from another program.
 
-use bytes::Bytes;
-use shared::document::{BadUpdate, Document, Kind, READ_ONLY_CLIENT};
-use shared::rt::time::Instant;
+use sha1::{Digest, Sha1};
+use shared::client::document::{DocumentClient, LogId, State};
+use shared::client::{Client, ClientError, Command, Watched};
+use shared::document::Kind;
+use shared::names::DocumentId;
+use shared::resp::Value;
 
-use crate::export::{self, ExportError, Format};
+use crate::catalog::{CatalogError, Found};
+use crate::memory;
 
-/// Values that a save writes.
+/// Field of `doc:{ID}:meta` with the digest of the snapshot.
+const DIGEST_FIELD: &str = "snapshot";
+
+/// Field of `doc:{ID}:meta` with the id of the last log entry that the snapshot shows.
+const SHOWS_FIELD: &str = "shows";
+
+/// Later than every log entry.
+pub const WHOLE_LOG: LogId = LogId { ms: u64::MAX, sequence: 0 };
+
+/// The keys that a save writes, as they were at one moment.
 #[derive(Debug)]
-pub struct Snapshot {
-    /// Plain text, or the values of a sheet as CSV. `None` if the formulas take too long; then the older
-    /// value stays.
-    pub readable: Option<String>,
-    /// One Yjs v1 update.
-    pub state: Bytes,
+pub struct Stored {
+    id: DocumentId,
+    reads: Vec<Command>,
+    /// The replies to `reads`: the metadata, the readable value, and the header of the state.
+    values: [Value; 3],
 }
 
-/// Reasons why a snapshot cannot be made. The document must be loaded again.
-#[derive(Debug, thiserror::Error)]
-pub enum Damaged {
-    /// The encoded document differs from the room's document.
-    #[error("the bytes of the document differ from the document")]
-    Differs,
-    /// The encoded state cannot be decoded.
-    #[error("the state cannot be read back: {0}")]
-    State(#[from] BadUpdate),
-    /// The state can be decoded, but not exported.
-    #[error("the document cannot be exported: {0}")]
-    Export(ExportError),
+impl Stored {
+    /// Reads the keys. `more` are commands for the same transaction; their replies are returned too.
+    ///
+    /// # Errors
+    ///
+    /// The request to the cluster failed.
+    pub async fn read(
+        client: &Client,
+        id: &DocumentId,
+        more: Vec<Command>,
+    ) -> Result<(Stored, Vec<Value>), ClientError> {
+        let reads = vec![
+            Command::new("HGETALL").key(id.meta_key()),
+            Command::new("GET").key(id.snapshot_key()),
+            DocumentClient::new(client, id).state_header_command(),
+        ];
+        let mut replies =
+            client.transaction(id.snapshot_key(), [reads.clone(), more].concat()).await?.into_iter();
+        let values = [(); 3].map(|()| replies.next().unwrap_or(Value::Null));
+        Ok((Stored { id: id.clone(), reads, values }, replies.collect()))
+    }
+
+    /// Returns the metadata.
+    pub fn found(&self) -> Found {
+        Found::read(&self.id, self.values[0].clone())
+    }
+
+    /// Returns the reply to `GET doc:{ID}`. It is an error if the key holds no string.
+    pub fn readable(&self) -> &Value {
+        &self.values[1]
+    }
+
+    /// Returns the last log entry that the state covers, if there is a state.
+    pub fn covers(&self) -> Option<LogId> {
+        State::decode_header(self.values[2].as_bytes()?).ok()
+    }
+
+    /// Returns the last log entry that the last snapshot showed.
+    pub fn shows(&self) -> LogId {
+        let noted = self.values[0].field(SHOWS_FIELD).and_then(|shows| shows.as_str()?.parse().ok());
+        noted.max(self.covers()).unwrap_or(LogId::START)
+    }
+
+    /// Returns true if another program wrote the readable key. A document without a digest may have been
+    /// saved by an older service; in that case the value is the service's own.
+    ///
+    /// # Errors
+    ///
+    /// The thread that compares has panicked.
+    pub async fn is_foreign(&self) -> Result<bool, CatalogError> {
+        match (self.readable(), self.values[0].field(DIGEST_FIELD)) {
+            (Value::Null, _) => Ok(false),
+            (Value::Error(_), _) => Ok(true),
+            (readable, Some(digest)) => differs(readable.clone(), digest.clone()).await,
+            (_, None) => Ok(self.covers().is_none()),
+        }
+    }
+
+    /// Executes commands as one transaction if the keys are still as they were read. Returns false otherwise.
+    ///
+    /// # Errors
+    ///
+    /// The request to the cluster failed.
+    pub async fn replace(&self, client: &Client, commands: Vec<Command>) -> Result<bool, ClientError> {
+        let watched = [self.id.meta_key(), self.id.snapshot_key(), self.id.state_key()];
+        let decide = |values: &[Value]| {
+            let is_same = values == self.values;
+            #[cfg(feature = "sim")]
+            let is_same = is_same || shared::rt::sim::strikes("blind-snapshot-overwrite");
+            is_same.then_some(commands)
+        };
+        match client.watched(&watched, self.reads.clone(), decide).await {
+            // Another program has put a different type of value at the readable key.
+            Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Ok(false),
+            watched => Ok(matches!(watched?, Watched::Done(_))),
+        }
+    }
 }
 
-/// Makes the snapshot of a state. It may block for a long time, so it must run on a blocking thread.
-pub fn take(kind: Kind, state: Bytes) -> Result<Snapshot, Damaged> {
-    let started_at = Instant::now();
-    let document = Document::load(kind, READ_ONLY_CLIENT, &state)?;
-    let format = match kind {
-        Kind::Text => Format::Text,
-        Kind::Sheet => Format::Csv,
+/// Makes the commands that write a snapshot. It shows the log up to `shows`. `is_state` is true if the same
+/// transaction writes the state of the same moment.
+pub fn write(id: &DocumentId, kind: Kind, readable: &str, shows: LogId, is_state: bool) -> Vec<Command> {
+    let note = Command::new("HSET").key(id.meta_key()).arg(DIGEST_FIELD).arg(digest(readable.as_bytes()));
+    let mut commands = vec![
+        Command::new("SET").key(id.snapshot_key()).arg(readable),
+        note.arg(SHOWS_FIELD).arg(shows.to_string()),
+    ];
+    // When another program overwrites a text, the old value must still be known.
+    commands.extend(match (kind, is_state) {
+        (Kind::Sheet, _) => None,
+        (Kind::Text, true) => Some(Command::new("DEL").key(id.copy_key())),
+        (Kind::Text, false) => {
+            Some(Command::new("COPY").key(id.snapshot_key()).key(id.copy_key()).arg("REPLACE"))
+        }
+    });
+    commands
+}
+
+/// Makes the command that records that there is no snapshot, so that [`check`] does not miss it.
+pub fn note_none(id: &DocumentId) -> Command {
+    Command::new("HDEL").key(id.meta_key()).arg(DIGEST_FIELD)
+}
+
+/// Returns true if the readable key was changed or removed by another program, and the length of its value.
+///
+/// # Errors
+///
+/// The request to the cluster failed.
+pub async fn check(client: &Client, id: &DocumentId) -> Result<(bool, usize), CatalogError> {
+    let key = id.snapshot_key();
+    let reads =
+        vec![Command::new("GET").key(&key), Command::new("HGET").key(id.meta_key()).arg(DIGEST_FIELD)];
+    let mut replies = client.transaction(&key, reads).await?.into_iter();
+    let [readable, digest] = [(); 2].map(|()| replies.next().unwrap_or(Value::Null));
+    let bytes = readable.as_bytes().map_or(0, <[u8]>::len);
+    Ok((differs(readable, digest).await?, bytes))
+}
+
+async fn differs(readable: Value, known: Value) -> Result<bool, CatalogError> {
+    let Some(bytes) = readable.as_bytes().map(<[u8]>::len) else {
+        return Ok(!(readable.is_null() && known.is_null()));
     };
-    let readable = match export::export(&document, format) {
-        Ok(readable) => Some(readable),
-        Err(ExportError::NotComputed) => None,
-        Err(error) => return Err(Damaged::Export(error)),
-    };
-    tracing::debug!(bytes = state.len(), took = ?started_at.elapsed(), "took a snapshot");
-    Ok(Snapshot { readable, state })
+    memory::work(bytes, move || readable.as_bytes().map(digest).as_deref() != known.as_str()).await
+}
+
+fn digest(readable: &[u8]) -> String {
+    let digits = Sha1::digest(readable).into_iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }

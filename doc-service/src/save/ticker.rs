@@ -9,12 +9,12 @@ const PAUSE_PER_SAVE: u32 = 4;
 /// Longest pause after a save. A save that took very long has waited for the cluster.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
-/// Timer of the saves of one document. The room asks it regularly.
+/// Timer of the saves of one document.
 #[derive(Debug)]
 pub struct Ticker {
     every: Duration,
-    /// Time of the first change that is not saved yet.
-    changed_at: Option<Instant>,
+    /// Time at which the next save is due. `None` without unsaved changes.
+    due_at: Option<Instant>,
     started_at: Option<Instant>,
     not_before: Instant,
 }
@@ -22,29 +22,38 @@ pub struct Ticker {
 impl Ticker {
     /// Makes a timer that saves this long after a change.
     pub fn new(every: Duration, now: Instant) -> Ticker {
-        Ticker { every, changed_at: None, started_at: None, not_before: now }
+        Ticker { every, due_at: None, started_at: None, not_before: now }
     }
 
     /// Records a change of the document.
     pub fn changed(&mut self, now: Instant) {
-        self.changed_at.get_or_insert(now);
+        self.due_at.get_or_insert(now + self.every);
+    }
+
+    /// Asks for a save as soon as the pause after the last one is over.
+    pub fn hurry(&mut self, now: Instant) {
+        self.due_at = Some(now);
+    }
+
+    /// Returns the time at which [`Ticker::start`] starts a save, unless one is running.
+    pub fn next_at(&self) -> Option<Instant> {
+        self.due_at.filter(|_| self.started_at.is_none()).map(|due_at| due_at.max(self.not_before))
     }
 
     /// Returns true if there are unsaved changes, or if a save is running.
     pub fn is_busy(&self) -> bool {
-        self.changed_at.is_some() || self.started_at.is_some()
+        self.due_at.is_some() || self.started_at.is_some()
     }
 
     /// Starts a save if it is time, and returns true in this case. Later changes belong to the next save.
     pub fn start(&mut self, now: Instant) -> bool {
-        let due = self.changed_at.is_some_and(|changed_at| now >= changed_at + self.every);
-        due && now >= self.not_before && self.start_now(now)
+        self.next_at().is_some_and(|at| now >= at) && self.start_now(now)
     }
 
     /// Starts a save if there are unsaved changes, for example when the document is closed. Returns true in
     /// this case.
     pub fn start_now(&mut self, now: Instant) -> bool {
-        if self.started_at.is_some() || self.changed_at.take().is_none() {
+        if self.started_at.is_some() || self.due_at.take().is_none() {
             return false;
         }
         self.started_at = Some(now);
@@ -60,7 +69,8 @@ impl Ticker {
     /// Records that a save failed, or that another service has the lease. The changes are still unsaved.
     pub fn failed(&mut self, now: Instant) {
         self.started_at = None;
-        self.changed_at = Some(now);
+        self.due_at = Some(now + self.every);
+        self.not_before = now + self.every.min(PAUSE_MAX);
     }
 }
 

@@ -342,7 +342,7 @@ impl Actor {
         );
         if !helps {
             let reason = match reason {
-                CloseReason::GoingAway | CloseReason::Deleted => reason,
+                CloseReason::GoingAway | CloseReason::Deleted | CloseReason::TooBig(..) => reason,
                 other => CloseReason::ClusterAway(other.to_string()),
             };
             return Err(End::Closed(reason));

@@ -127,7 +127,7 @@ async fn edit(member: &Membership, update: Bytes, is_answer: bool, outbox: &Outb
     }
     match validate(&update) {
         Ok(facts) => {
-            let edit = Edit { saves: facts.state_vector(), update, bytes_behind: 0 };
+            let edit = Edit { saves: facts.state_vector(), update, weight_behind: 0 };
             member.request(if is_answer { Request::Offline(edit) } else { Request::Edit(edit) }).await
         }
         Err(bad) => {

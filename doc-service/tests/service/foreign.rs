@@ -4,11 +4,12 @@
 use serde_json::json;
 use shared::names::DocumentId;
 use shared::protocol::Message;
+use shared::rt::time::{Duration, Instant};
 use shared::testing::{Cluster, wait};
 
 use crate::support::http::request;
-use crate::support::resp::{log_length, owner, snapshot, spublish, wait_snapshot};
-use crate::support::stage::Stage;
+use crate::support::resp::{log_length, owner, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::stage::{Stage, service_on};
 use crate::support::ws::{Ws, new_doc, typed};
 
 #[tokio::test]
@@ -30,6 +31,7 @@ async fn a_message_without_a_log_entry_is_relayed_and_is_in_the_next_snapshot(st
     ana.wait_text("from redis-cli").await;
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     wait_snapshot(&stage.cluster, "notes", "from redis-cli");
+    assert_eq!(stored_text(&mut owner(&stage.cluster, "notes"), "notes"), "from redis-cli");
 }
 
 #[tokio::test]
@@ -99,11 +101,6 @@ async fn a_text_that_is_set_in_redis_is_merged_as_an_edit(stage: Stage) {
     wire.call(&["APPEND", &id.snapshot_key(), " And tea."]);
     ana.wait_text("oat milk, bread, eggs! And tea.").await;
     wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
-    // The value that was there at the last check is new again after another one was saved.
-    ana.type_in(" And milk.").await;
-    wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea. And milk.");
-    assert!(wire.call(&["SET", &id.snapshot_key(), "oat milk, bread, eggs! And tea."]).is_ok());
-    ana.wait_text("oat milk, bread, eggs! And tea.").await;
     // A missing key is written again, because an evicted key is no edit.
     wire.call(&["DEL", &id.snapshot_key()]);
     wait_snapshot(&stage.cluster, "shopping", "oat milk, bread, eggs! And tea.");
@@ -114,6 +111,63 @@ async fn a_text_that_is_set_in_redis_is_merged_as_an_edit(stage: Stage) {
     assert!(wire.call(&["SET", &id.snapshot_key(), "oat milk"]).is_ok());
     assert_eq!((read().body.as_str(), read().body.as_str()), ("oat milk", "oat milk"));
     assert_eq!(Ws::join(&stage.address(), "shopping").await.text(), "oat milk");
+}
+
+#[tokio::test]
+async fn words_that_a_script_never_saw_stay_also_after_a_restart_of_the_service() {
+    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "20ms"]);
+    let mut ana = Ws::join(&stage.address(), "notes").await;
+    let (mut wire, mut words) = (owner(&stage.cluster, "notes"), String::new());
+    ana.type_in("round 0\n").await;
+    wait_snapshot(&stage.cluster, "notes", "round 0\n");
+    for round in 1..=20 {
+        let read = snapshot(&stage.cluster, "notes").unwrap();
+        // Up to three snapshots are written between GET and SET.
+        for number in 0..round % 4 {
+            let word = format!("word{round}.{number} ");
+            ana.type_in(&word).await;
+            words += &word;
+            wait_snapshot(&stage.cluster, "notes", &ana.text());
+        }
+        if round == 19 {
+            stage.service.terminate();
+            stage.service.start();
+            ana = Ws::join(&stage.address(), "notes").await;
+        }
+        let (_, body) = read.split_once('\n').unwrap();
+        assert!(wire.call(&["SET", "doc:{notes}", &format!("round {round}\n{body}")]).is_ok());
+        ana.type_in("and ").await;
+        words += "and ";
+        let expected = format!("round {round}\n{words}");
+        ana.wait_text(&expected).await;
+        wait_snapshot(&stage.cluster, "notes", &expected);
+    }
+}
+
+#[tokio::test]
+async fn a_script_that_counts_under_watch_reads_every_number_while_somebody_types() {
+    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
+    let second = service_on(&stage.cluster, &["--save-every", "10ms"]);
+    let mut ana = Ws::join(&stage.address(), "notes").await;
+    let _ben = Ws::join(&second.address(), "notes").await;
+    ana.type_in("count 0\n").await;
+    wait_snapshot(&stage.cluster, "notes", "count 0\n");
+    let (mut wire, mut count, mut words) = (owner(&stage.cluster, "notes"), 0, String::new());
+    while count < 100 {
+        let word = format!("w{} ", words.len());
+        ana.type_in(&word).await;
+        words += &word;
+        wire.call(&["WATCH", "doc:{notes}"]);
+        let read = wire.call(&["GET", "doc:{notes}"]);
+        let (first, body) = read.as_str().unwrap().split_once('\n').unwrap();
+        assert_eq!(first, format!("count {count}"));
+        wire.call(&["MULTI"]);
+        wire.call(&["SET", "doc:{notes}", &format!("count {}\n{body}", count + 1)]);
+        count += usize::from(!wire.call(&["EXEC"]).is_null());
+        // The pace of the script varies, so that it meets saves in all their steps.
+        ana.hear_until(Instant::now() + Duration::from_millis(count as u64 % 40)).await;
+    }
+    ana.wait_text(&format!("count 100\n{words}")).await;
 }
 
 #[tokio::test]

@@ -17,6 +17,7 @@
 //! - `browser`: the application in Chromium. `hocuspocus`: HocuspocusProvider in node.
 //! - `yjs`: y-websocket clients in node. `honest`: clients that do much, or reconnect. `saving`: snapshots,
 //!   trimming, crashes. `hostile`: bad bytes and slow clients.
+//! - `memory`: the bound on the memory of documents.
 //! - `foreign`: clients that use only RESP. `control`: `docs:control`. `http`: documents by HTTP.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
@@ -45,6 +46,7 @@ mod honest;
 mod hostile;
 mod http;
 mod lease;
+mod memory;
 mod moving;
 mod neighbours;
 mod processes;

@@ -1,72 +1,95 @@
-//! Tests a race of two saves: another service writes the document in the middle of a save, and both believe
-//! that they hold the lease.
+//! Tests races of a save: another client writes the document after the save has read the log.
 
 use std::sync::Arc;
 
-use doc_service::room::{Effects, Room};
-use doc_service::save::buffer::SaveBuffer;
-use doc_service::save::job::{Ask, Job, Saved};
-use shared::client::document::{DocumentClient, LogId, State};
+use doc_service::memory::Memory;
+use doc_service::save::foreign;
+use doc_service::save::job::{Ask, Capture, Job, Saved, StateNeed};
+use shared::client::document::{LogId, State};
 use shared::client::{Client, Command};
 use shared::document::{Document, Kind, READ_ONLY_CLIENT};
 use shared::names::DocumentId;
-use shared::protocol::Message;
-use shared::rt::time::Instant;
 use shared::testing::Cluster;
 use tokio::sync::mpsc;
 
-use crate::support::resp::{owner, stored_text};
+use crate::support::resp::{owner, snapshot, stored_text};
 use crate::support::ws::{new_doc, typed};
+
+/// Saves a document with its state. `meanwhile` runs when the save first asks for the content.
+async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
+    let (room, mut asked) = mpsc::channel(1);
+    let mut job = Job {
+        client: client.clone(),
+        memory: Arc::new(Memory::new(1 << 30)),
+        id: notes(),
+        kind: Kind::Text,
+        weight: 0,
+        holder: "one of two".into(),
+        covers: LogId::START,
+        position: LogId::START,
+        state: StateNeed::Urgent,
+        is_modified: true,
+        is_last: false,
+        room,
+    };
+    let save = tokio::spawn(async move { job.run().await });
+    let mut meanwhile = Some(meanwhile);
+    while let Some(ask) = asked.recv().await {
+        match ask {
+            Ask::Capture { with_state, reply } => {
+                if let Some(meanwhile) = meanwhile.take() {
+                    meanwhile.await;
+                }
+                reply.send(Capture::of(document, with_state).unwrap()).unwrap();
+            }
+            Ask::MergeState(state, reply) => {
+                document.merge_snapshot(&state).unwrap();
+                reply.send(()).unwrap();
+            }
+            Ask::Merge(updates, reply) => {
+                updates.iter().for_each(|update| drop(document.apply(update).unwrap()));
+                reply.send(()).unwrap();
+            }
+            Ask::HasUnlogged(reply) => reply.send(false).unwrap(),
+        }
+    }
+    let saved = save.await.unwrap();
+    assert!(matches!(saved, Saved::Written(Some(_))), "{saved:?}");
+}
+
+fn notes() -> DocumentId {
+    "notes".parse().unwrap()
+}
+
+fn document(text: &str) -> Document {
+    Document::load(Kind::Text, READ_ONLY_CLIENT, &typed(&new_doc(), text)).unwrap()
+}
 
 #[tokio::test]
 async fn a_state_that_was_written_meanwhile_is_merged_before_it_is_replaced() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
-    let id: DocumentId = "notes".parse().unwrap();
-    let now = Instant::now();
-    let mut room = Room::new(Document::new(Kind::Text, READ_ONLY_CLIENT), 0, Arc::default(), now);
-    let heard = Message::Update(&typed(&new_doc(), "ours ")).encode().into();
-    room.received(&[heard], now, &mut Effects::default());
-    let (asks, mut asked) = mpsc::channel(1);
-    let job = Job {
-        client: client.clone(),
-        document_client: DocumentClient::new(&client, &id),
-        id: id.clone(),
-        kind: Kind::Text,
-        holder: "one of two".into(),
-        buffer: SaveBuffer::default(),
-        covers: LogId::START,
-        is_last: false,
-        room: asks,
+    let another_saves = async {
+        let theirs = State::encode(LogId { ms: 7, sequence: 0 }, &typed(&new_doc(), "theirs "));
+        client.call(Command::new("SET").key(notes().state_key()).arg(theirs)).await.unwrap();
     };
-    let save = tokio::spawn(job.run());
-    let (mut handed_over, mut merged) = (0, 0);
-    while let Some(ask) = asked.recv().await {
-        match ask {
-            Ask::HandOver(reply) => {
-                handed_over += 1;
-                if handed_over == 2 {
-                    // This is the last request before the save writes. It has read the log, and there was no
-                    // state yet.
-                    let theirs = State::encode(LogId { ms: 7, sequence: 0 }, &typed(&new_doc(), "theirs "));
-                    client.call(Command::new("SET").key(id.state_key()).arg(theirs)).await.unwrap();
-                }
-                reply.send(room.hand_over()).unwrap();
-            }
-            Ask::MergeState(state, reply) => {
-                merged += 1;
-                room.read_state(&state, &mut Effects::default());
-                reply.send(()).unwrap();
-            }
-            Ask::Merge(updates, reply) => {
-                room.read(&updates, now, &mut Effects::default());
-                reply.send(()).unwrap();
-            }
-        }
-    }
-    let (saved, _) = save.await.unwrap();
-    assert!(matches!(saved, Saved::Written { covers: LogId { ms: 7, sequence: 0 }, .. }), "{saved:?}");
-    assert_eq!(merged, 1);
+    save(&client, &mut document("ours "), another_saves).await;
     let text = stored_text(&mut owner(&cluster, "notes"), "notes");
     assert!(text.contains("ours ") && text.contains("theirs "), "{text}");
+}
+
+#[tokio::test]
+async fn a_value_that_was_taken_during_a_save_is_not_overwritten_and_counts_once() {
+    let cluster = Cluster::ours(3, 0);
+    let client = Client::connect_url(&cluster.url()).await.unwrap();
+    let sets = async |text: &str| {
+        client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
+        foreign::take(&client, &Memory::new(1 << 30), &notes()).await.unwrap();
+    };
+    let mut counter = document("count 1");
+    save(&client, &mut counter, async {}).await;
+    save(&client, &mut counter, sets("count 2")).await;
+    assert_eq!(snapshot(&cluster, "notes").as_deref(), Some("count 2"));
+    sets("count 3").await;
+    assert_eq!(stored_text(&mut owner(&cluster, "notes"), "notes"), "count 3");
 }

@@ -33,6 +33,35 @@ async fn a_changed_document_is_at_its_key_within_seconds_and_its_log_is_trimmed(
 }
 
 #[tokio::test]
+async fn letters_in_a_long_text_rewrite_its_state_only_when_the_log_lacks_one_or_has_grown_or_it_closes() {
+    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "20ms", "--idle-after", "100ms"]);
+    let mut ana = Ws::join(&stage.address(), "notes").await;
+    let logged_after = async |ana: &mut Ws, letters: &str| {
+        ana.type_in(letters).await;
+        ana.seen().await;
+        wait_snapshot(&stage.cluster, "notes", &ana.text());
+        log_length(&stage.cluster, "notes")
+    };
+    assert_eq!(logged_after(&mut ana, &"long ".repeat(2_000)).await, 0);
+    for letters in 1..=3 {
+        assert_eq!(logged_after(&mut ana, "x").await, letters);
+    }
+    assert_eq!(logged_after(&mut ana, &"more ".repeat(600)).await, 0);
+    let mut wire = owner(&stage.cluster, "notes");
+    spublish(&mut wire, "notes", &Message::Update(&typed(&new_doc(), "not logged")).encode());
+    wait::until("the state has it", || stored_text(&mut wire, "notes").contains("not logged"));
+    while !ana.text().contains("not logged") {
+        ana.hear().await.unwrap();
+    }
+    assert_eq!(logged_after(&mut ana, "y").await, 1);
+    let (text, modified) = (ana.text(), wire.call(&["HGET", "doc:{notes}:meta", "modified"]));
+    drop(ana);
+    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
+    assert_eq!(stored_text(&mut wire, "notes"), text);
+    assert_eq!(wire.call(&["HGET", "doc:{notes}:meta", "modified"]), modified, "closing is no edit");
+}
+
+#[tokio::test]
 async fn a_list_that_is_something_else_leaves_no_document_unsaved() {
     let stage = Stage::ours();
     let key = shared::names::workspace_key(shared::names::DEFAULT_WORKSPACE);
@@ -239,10 +268,9 @@ async fn at_every_moment_state_and_log_together_hold_all_that_was_seen() {
     }
     ana.wait_text(&stored_text(&mut wire, "notes")).await;
     wait_snapshot(&stage.cluster, "notes", &ana.text());
-    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
-    let saves = metrics.lines().find_map(|line| line.strip_prefix("rustidocs_snapshots_total ")).unwrap();
-    assert!(saves.parse::<u64>().unwrap() >= 3, "{saves} snapshots: too few came between edits");
+    let saves = metrics.lines().find_map(|line| line.strip_prefix("rustidocs_states_total ")).unwrap();
+    assert!(saves.parse::<u64>().unwrap() >= 3, "{saves} states: too few came between edits");
 }
 
 #[tokio::test]
@@ -262,7 +290,7 @@ async fn however_many_edits_come_out_of_order_none_is_lost() {
     let all = "x".repeat(edits);
     ana.wait_text(&all).await;
     wait_snapshot(&stage.cluster, "notes", &all);
-    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
+    assert_eq!(stored_text(&mut wire, "notes"), all);
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! Tests two services with the same document.
 
-use shared::testing::{Cluster, wait};
+use shared::testing::Cluster;
 
-use crate::support::resp::{log_length, wait_snapshot};
+use crate::support::resp::{owner, stored_text, wait_snapshot};
 use crate::support::stage::{Stage, service_on};
 use crate::support::ws::Ws;
 
@@ -25,8 +25,7 @@ async fn two_services_hold_one_document_and_one_of_them_saves() {
     ana.type_in("!").await;
     ana.seen().await;
     wait_snapshot(&stage.cluster, "notes", "ana ben more!");
-    // An edit that comes during a save is in the snapshot, and stays in the log until the next save.
-    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
+    assert_eq!(stored_text(&mut owner(&stage.cluster, "notes"), "notes"), "ana ben more!");
 }
 
 #[tokio::test]
@@ -76,7 +75,6 @@ async fn when_the_service_that_saves_is_killed_the_other_one_saves() {
     ben.type_in("and on").await;
     ben.seen().await;
     wait_snapshot(&stage.cluster, "notes", "ana ben last words and on");
-    wait::until("the log is trimmed", || log_length(&stage.cluster, "notes") == 0);
     // A client of the killed service reconnects to the other one.
     let mut back = Ws::with_doc(&second.address(), "notes", ana.into_doc()).await;
     back.sync().await;

@@ -45,6 +45,7 @@ fn settings(world: &World) -> Settings {
         cluster: cluster(world),
         save_every: SAVE_EVERY,
         idle_after: IDLE_AFTER,
+        memory: 1 << 30,
         log: String::new(),
         // Everybody on the simulated network may do everything.
         rights: RightsSettings::default(),

@@ -29,7 +29,7 @@ const NODE_FLOORS: Floors = &[
 
 const SERVICE_FLOORS: Floors = &[
     &["announce", "auth", "catalog", "config", "health", "local_node", "log", "metrics", "outbox"],
-    &["export"],
+    &["export", "memory"],
     &["save"],
     &["room"],
     &["directory"],

@@ -1,4 +1,10 @@
 //! The documents that are open in this service. Finds the room of a document, or opens it.
+//!
+//! # Layout
+//!
+//! - `snapshot_checks`: finds changes of the readable snapshots by other programs.
+
+mod snapshot_checks;
 
 use std::sync::Arc;
 

@@ -9,25 +9,39 @@
 //! An edit can be checked only after the edits that it builds on are known. Therefore the room relays no edit
 //! that still waits for others. It does not apply such an edit from a client, but asks the client for the
 //! missing ones. An edit that waits on the channel or in the log is relayed as soon as it can be applied.
+//!
+//! # Layout
+//!
+//! - `edits`: the edits of the room's own clients.
+
+mod edits;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::document::{Applied, BadUpdate, ClockRange, Document, validate};
-use shared::limits::{DOCUMENT_BYTES_MAX, ROOM_CLIENTS_MAX, UPDATE_CLIENTS_MAX};
+use shared::document::guard::Broken;
+use shared::document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
+use shared::limits::ROOM_CLIENTS_MAX;
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
-use shared::rt::time::Instant;
+use shared::rt::time::{Duration, Instant};
 
-use super::echo;
 use super::in_flight::{InFlightEdits, PublicationNumber};
-use super::participants::{Claim, Gap, ParticipantId, Participants};
+use super::participants::{Claim, ParticipantId, Participants};
 use super::presence::{Announced, Presence};
-use super::request::{Edit, NOTHING, Question, Request};
+use super::request::{NOTHING, Question, Request};
+use super::size::DocumentSize;
+use super::unlogged::Unlogged;
 use crate::metrics::Metrics;
 use crate::outbox::{CloseReason, Outbox};
-use crate::save::buffer::RecentUpdates;
+use crate::save::load::Size;
+
+/// Time between two ticks while the room waits for a client.
+pub(super) const TICK: Duration = Duration::from_millis(100);
+
+/// Time between two ticks while only time limits of half a minute run.
+const SLOW_TICK: Duration = Duration::from_secs(5);
 
 /// Work for the driver of a room, in order.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -51,31 +65,85 @@ pub struct Room {
     in_flight: InFlightEdits,
     metrics: Arc<Metrics>,
     opened_at: Instant,
-    /// Length of the saved document and of every update since, bytes. The encoded document is never longer.
-    bytes: usize,
-    /// Updates that the document applied since the last handover, in order.
-    recent: Vec<Bytes>,
+    /// The stored document, until it is loaded. `document` is empty meanwhile.
+    stored: Option<StoredDocument>,
+    size: DocumentSize,
+    unlogged: Unlogged,
     changed: bool,
     /// True if the document lacks updates for which it had no room.
     overflowed: bool,
+    /// True if a client may have a gap, or must show that it is alive.
+    awaits_client: bool,
+}
+
+#[derive(Debug)]
+struct StoredDocument {
+    /// The answer to a client that has nothing. All of them share these bytes.
+    step_2: Bytes,
+    /// The update in it.
+    update: Bytes,
+    known: StateVector,
 }
 
 impl Room {
-    /// Makes a room for this document, whose encoded form had `bytes` bytes.
-    pub fn new(document: Document, bytes: usize, metrics: Arc<Metrics>, now: Instant) -> Room {
-        let (participants, presence, in_flight, recent) = Default::default();
+    /// Makes a room for this document.
+    pub fn new(document: Document, size: DocumentSize, metrics: Arc<Metrics>, now: Instant) -> Room {
         Room {
             document,
-            participants,
-            presence,
-            in_flight,
+            participants: Participants::default(),
+            presence: Presence::default(),
+            in_flight: InFlightEdits::default(),
             metrics,
             opened_at: now,
-            bytes,
-            recent,
+            stored: None,
+            size,
+            unlogged: Unlogged::default(),
             changed: false,
             overflowed: false,
+            awaits_client: false,
         }
+    }
+
+    /// Makes a room for a document that is not loaded. Until it is [given](Room::give) the document, it only
+    /// handles awareness, and clients that ask for everything.
+    pub fn stored(
+        kind: Kind,
+        update: &[u8],
+        known: StateVector,
+        size: DocumentSize,
+        metrics: Arc<Metrics>,
+        now: Instant,
+    ) -> Room {
+        let step_2 = encoded(&Message::SyncStep2(update));
+        let update = step_2.slice(step_2.len() - update.len()..);
+        let stored = Some(StoredDocument { step_2, update, known });
+        Room { stored, ..Room::new(Document::new(kind, READ_ONLY_CLIENT), size, metrics, now) }
+    }
+
+    /// Returns the stored document, unless it is loaded.
+    pub fn stored_update(&self) -> Option<Bytes> {
+        self.stored.as_ref().map(|stored| stored.update.clone())
+    }
+
+    /// Takes the document, for another thread. The room is useless until it is [given](Room::give) back.
+    pub fn lend(&mut self) -> Document {
+        let empty = Document::new(self.document.kind(), READ_ONLY_CLIENT);
+        std::mem::replace(&mut self.document, empty)
+    }
+
+    /// Gives the room its document, after it was loaded or lent.
+    pub fn give(&mut self, document: Document) {
+        (self.document, self.stored) = (document, None);
+    }
+
+    /// Returns the whole document as one update.
+    ///
+    /// # Errors
+    ///
+    /// The document is broken.
+    pub fn encode(&self) -> Result<Bytes, Broken> {
+        self.stored_update()
+            .map_or_else(|| self.document.encode_since(&StateVector::new()).map(Bytes::from), Ok)
     }
 
     /// Adds a client. The room sends it a step 1, so that the client answers with everything that the room
@@ -120,6 +188,9 @@ impl Room {
             return;
         }
         match question {
+            Question::Missing(_) if let Some(stored) = &self.stored => {
+                self.participants.send(from, std::slice::from_ref(&stored.step_2));
+            }
             Question::Missing(known) => match self.document.encode_since(&known) {
                 Ok(update) => self.participants.send(from, &[encoded(&Message::SyncStep2(&update))]),
                 Err(_) => out.broken = true,
@@ -175,6 +246,7 @@ impl Room {
     pub fn read(&mut self, updates: &[Bytes], now: Instant, out: &mut Effects) {
         let mut relay = Vec::new();
         for update in updates {
+            self.unlogged.found(update);
             if self.in_flight.seen(update, now).is_some() {
                 // The edit will not come back any more. If it does, it is old.
                 relay.push(encoded(&Message::Update(update)));
@@ -182,14 +254,11 @@ impl Room {
             }
             match self.document.apply_for_news(update) {
                 Ok((_, Some(news))) => {
-                    let news = Bytes::from(news);
                     relay.push(encoded(&Message::Update(&news)));
-                    self.took(news);
+                    self.took(&news);
                 }
-                // The edit is in the log already, and stays there.
-                Ok((Applied::Waits, None)) => self.recent.push(update.clone()),
                 Ok((_, None)) => {}
-                Err(BadUpdate::NoRoom) => self.overflow(update.clone()),
+                Err(BadUpdate::NoRoom) => self.overflowed = true,
                 Err(bad) => self.bad(&bad, out),
             }
         }
@@ -198,20 +267,15 @@ impl Room {
 
     /// Merges the state that another service has saved. New edits in it were missed on the channel.
     pub fn read_state(&mut self, state: &[u8], out: &mut Effects) {
+        self.unlogged.forget_all();
         match self.document.merge_snapshot(state) {
             Ok(Some(news)) => {
                 self.participants.send_all(&[encoded(&Message::Update(&news))]);
-                self.took(news.into());
+                self.took(&news);
             }
             Ok(None) => {}
             Err(bad) => self.bad(&bad, out),
         }
-    }
-
-    /// Takes the updates that the document applied since the last handover. Together with all earlier ones,
-    /// they make up the document.
-    pub fn hand_over(&mut self) -> RecentUpdates {
-        RecentUpdates { updates: std::mem::take(&mut self.recent), knows: self.document.state_vector() }
     }
 
     /// Tells the authors that everything up to this publication is saved.
@@ -235,8 +299,6 @@ impl Room {
 
     /// Removes silent clients, stops waiting for lost edits, and asks again for missing ones.
     pub fn tick(&mut self, now: Instant, out: &mut Effects) {
-        #[cfg(feature = "sim")]
-        self.report_sizes();
         let ms = self.ms(now);
         self.presence.forget_outdated(ms);
         let lost = self.in_flight.take_lost(now);
@@ -251,11 +313,20 @@ impl Room {
             out.presence.extend(self.presence.leave(id, ms));
             self.announce(by, update, now, out);
         }
+        self.awaits_client = self.participants.are_awaited();
+    }
+
+    /// Returns the longest time until the next [`Room::tick`], or `None` if no time limit runs.
+    pub fn tick_within(&self) -> Option<Duration> {
+        if self.awaits_client || self.overflowed {
+            return Some(TICK);
+        }
+        (self.in_flight.has_unseen() || !self.presence.is_empty()).then_some(SLOW_TICK)
     }
 
     /// Reports the sizes of all queues, so that the simulation can check their limits.
     #[cfg(feature = "sim")]
-    fn report_sizes(&self) {
+    pub(super) fn report_sizes(&self) {
         use shared::rt::sim::holds;
         let (unseen, unsaved) = self.in_flight.held();
         holds("edits not seen", unseen);
@@ -263,18 +334,18 @@ impl Room {
         holds("clients of a room", self.participants.len());
         holds("bytes to a client", self.participants.bytes_most());
         holds("edits that wait for others", self.document.waiting().count());
-        holds("edits since the last save", self.recent.len());
+        holds("edits since the last save", self.unlogged.held());
     }
 
-    /// Replaces the document by one that was loaded again and is `bytes` long. Clients get the edits that
+    /// Replaces the document by one that was loaded again. Clients get the edits that
     /// they lack, and are asked for those that it lacks.
-    pub fn replace(&mut self, document: Document, bytes: usize, out: &mut Effects) {
+    pub fn replace(&mut self, document: Document, out: &mut Effects) {
         let relayed = self.in_flight.relayed(&self.document.state_vector());
         match document.encode_since(&relayed) {
             Ok(news) => {
                 self.document = document;
-                self.bytes = bytes;
-                self.recent.clear();
+                self.overflowed = false;
+                self.unlogged.forget_all();
                 self.in_flight.reloaded();
                 self.participants.send_all(&[encoded(&Message::Update(&news)), self.step_1()]);
             }
@@ -287,15 +358,24 @@ impl Room {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns true if the document lacks edits that state and log have. Also resets this flag.
-    pub fn take_overflowed(&mut self) -> bool {
-        std::mem::take(&mut self.overflowed)
+    /// Returns true if the document lacks edits that state and log have, until it is replaced.
+    pub fn is_overflowed(&self) -> bool {
+        self.overflowed
     }
 
-    /// Corrects the length of the document after a save: the updates that were handed over take `bytes`
-    /// bytes.
-    pub fn note_bytes(&mut self, bytes: usize) {
-        self.bytes = bytes + self.recent.iter().map(Bytes::len).sum::<usize>();
+    /// Returns the size of the document.
+    pub fn size(&self) -> &DocumentSize {
+        &self.size
+    }
+
+    /// Returns the size of the document, to record a measurement.
+    pub fn size_mut(&mut self) -> &mut DocumentSize {
+        &mut self.size
+    }
+
+    /// Returns the heard edits that the log may lack.
+    pub fn unlogged(&mut self) -> &mut Unlogged {
+        &mut self.unlogged
     }
 
     /// Returns the document.
@@ -324,135 +404,8 @@ impl Room {
         }
         if let Some(owner) = check_alive {
             self.participants.check_alive(owner, Claim { by: from, update }, now);
+            self.awaits_client = true;
         }
-    }
-
-    /// Drops the answer of a client that may only read. If it has an edit, the client is told once. It stays,
-    /// because it may have made the edit when it could write, or have it from a room that knows more.
-    ///
-    /// If it has none, it is told when everything until now is saved.
-    fn echo(&mut self, from: ParticipantId, update: &[u8], now: Instant) {
-        let Some(reader) = self.participants.of(from) else { return };
-        if echo::is_known(&self.document, update) {
-            if reader.wants_saved {
-                self.in_flight.await_saved(from, StateVector::new(), reader.taken_edits(), now);
-            }
-        } else if !std::mem::replace(&mut reader.is_told, true) {
-            let why = CloseReason::ReadOnly.to_string();
-            self.participants.send(from, &[encoded(&Message::PermissionDenied(&why))]);
-        }
-    }
-
-    fn edit(&mut self, from: ParticipantId, edit: Edit, now: Instant, out: &mut Effects) {
-        let Some(author) = self.participants.of(from) else { return };
-        let taken_edits = author.taken_edits();
-        author.sent_edits += u64::from(edit.bytes_behind == 0);
-        let begun = self.participants.bytes_behind_others(from);
-        if self.cannot_take(from, &edit, begun) {
-            return;
-        }
-        if let Some(author) = self.participants.of(from) {
-            author.bytes_behind = edit.bytes_behind;
-        }
-        if self.document.waiting().next().is_some() {
-            // Edits that waited for this one are published with it.
-            match self.document.accept_for_news(&edit.update) {
-                Ok((Applied::Waits, _)) => self.note_gap(from, &edit.saves, taken_edits, now, out),
-                Ok((_, news)) => self.publish_news(from, news, edit.saves, now, out),
-                Err(bad) => self.refuse(from, &bad, out),
-            }
-            return;
-        }
-        match self.document.accept(&edit.update) {
-            Ok(Applied::Waits) => self.note_gap(from, &edit.saves, taken_edits, now, out),
-            Ok(_) => {
-                // An empty edit only asks if all edits before it are saved.
-                if edit.update != NOTHING {
-                    self.took(edit.update.clone());
-                }
-                self.publish(from, edit.update, edit.saves, now, out);
-            }
-            Err(bad) => self.refuse(from, &bad, out),
-        }
-    }
-
-    fn offline(&mut self, from: ParticipantId, edit: Edit, now: Instant, out: &mut Effects) {
-        let Some(author) = self.participants.of(from) else { return };
-        let taken_edits = author.taken_edits();
-        // Several clients may bring back the same edits. Therefore the bytes that others still have to send
-        // do not count here.
-        if self.cannot_take(from, &edit, 0) {
-            return;
-        }
-        match self.document.accept_for_news(&edit.update) {
-            Ok((Applied::Waits, _)) => self.note_gap(from, &edit.saves, taken_edits, now, out),
-            Ok((_, news)) => {
-                let known = self.document.state_vector();
-                if let Some(author) = self.participants.of(from) {
-                    author.gap.take_if(|gap| known.covers(&gap.untaken));
-                }
-                self.publish_news(from, news, edit.saves, now, out);
-            }
-            Err(bad) => self.refuse(from, &bad, out),
-        }
-    }
-
-    /// Handles an edit that builds on an unknown one: asks the client for all missing edits. `taken_edits` is
-    /// the number of its edits that were applied before.
-    fn note_gap(
-        &mut self,
-        from: ParticipantId,
-        untaken: &StateVector,
-        taken_edits: u64,
-        now: Instant,
-        out: &mut Effects,
-    ) {
-        let Some(author) = self.participants.of(from) else { return };
-        if let Some(gap) = &mut author.gap {
-            gap.untaken.merge(untaken);
-            // One answer must be able to bring all missing edits.
-            if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
-                let why = "what builds on unknown edits speaks for too many clients";
-                self.participants.close(from, CloseReason::Refused(why.into()));
-            }
-            return;
-        }
-        author.gap = Some(Gap { edits_before: taken_edits, untaken: untaken.clone(), asked_at: now });
-        self.participants.send(from, &[self.step_1()]);
-        out.read_log = true;
-    }
-
-    /// Publishes only the new part of an update, because a step 2 repeats every deletion of the document.
-    fn publish_news(
-        &mut self,
-        from: ParticipantId,
-        news: Option<Vec<u8>>,
-        saves: StateVector,
-        now: Instant,
-        out: &mut Effects,
-    ) {
-        if let Some(news) = news.map(Bytes::from) {
-            self.took(news.clone());
-            self.publish(from, news, saves, now, out);
-        } else if self.participants.of(from).is_some_and(|author| author.wants_saved) {
-            self.publish(from, Bytes::from_static(NOTHING), saves, now, out);
-        }
-    }
-
-    fn publish(
-        &mut self,
-        from: ParticipantId,
-        update: Bytes,
-        saves: StateVector,
-        now: Instant,
-        out: &mut Effects,
-    ) {
-        self.metrics.edits_received_total.add(1);
-        self.in_flight.publish(update.clone(), now);
-        if let Some(author) = self.participants.of(from).filter(|author| author.wants_saved) {
-            self.in_flight.await_saved(from, saves, author.taken_edits(), now);
-        }
-        out.publish.push(update);
     }
 
     /// Applies an update from the channel, and decides what is relayed. `update` is a slice of `payload`.
@@ -465,8 +418,8 @@ impl Room {
         // Clients have the document's edits, or get them when they come back. If an update repeats known
         // edits, perhaps with other content, only its new part is relayed. Otherwise clients could keep
         // another version than the document, if two different edits have the same id.
-        let repeats_known = self.repeats_known(update);
-        let applied = if repeats_known || self.document.waiting().next().is_some() {
+        let may_repeat = self.may_repeat(update);
+        let applied = if may_repeat || self.document.waiting().next().is_some() {
             self.document.apply_for_news(update)
         } else {
             self.document.apply(update).map(|applied| (applied, None))
@@ -474,7 +427,8 @@ impl Room {
         let (applied, news) = match applied {
             Ok(applied) => applied,
             Err(BadUpdate::NoRoom) => {
-                self.overflow(payload.slice_ref(update));
+                // Too many updates wait already. The log has this one, and the room is loaded from there.
+                self.overflowed = true;
                 return Relay::Nothing;
             }
             Err(bad) => {
@@ -483,37 +437,30 @@ impl Room {
             }
         };
         self.metrics.edits_heard_total.add(1);
-        match (applied, news) {
+        let (taken, relay) = match (applied, news) {
             (Applied::Waits, _) => {
                 out.read_log = true;
-                self.took(payload.slice_ref(update));
-                Relay::Nothing
+                (payload.slice_ref(update), Relay::Nothing)
             }
-            // Updates that waited for this one were recorded before.
+            // The log has other bytes, so the next save writes the state. A later reader of the log could
+            // decide differently about the removed part.
             (Applied::Cleaned(cleaned), news) => {
-                // The removed part must not be in a snapshot either, as a later reader could decide
-                // differently about it.
-                self.took(Bytes::copy_from_slice(&cleaned));
-                Relay::Instead(news.unwrap_or(cleaned))
+                (Bytes::copy_from_slice(&cleaned), Relay::Instead(news.unwrap_or(cleaned)))
             }
+            (Applied::New | Applied::Known, None) if may_repeat => return Relay::Nothing,
             (Applied::New | Applied::Known, news) => {
-                self.took(payload.slice_ref(update));
-                news.map_or(if repeats_known { Relay::Nothing } else { unchanged }, Relay::Instead)
+                (payload.slice_ref(update), news.map_or(unchanged, Relay::Instead))
             }
-        }
+        };
+        self.took(&taken);
+        self.unlogged.heard(taken);
+        relay
     }
 
-    /// Returns true if some edits of an update are known already.
-    fn repeats_known(&self, update: &[u8]) -> bool {
+    /// Returns true if some edits of an update are known already, or if it has only deletions, which may be.
+    fn may_repeat(&self, update: &[u8]) -> bool {
         let is_known = |range: &ClockRange| range.start < self.document.clock(range.client);
-        validate(update).is_ok_and(|facts| facts.clocks.iter().any(is_known))
-    }
-
-    /// Handles an update for which there is no room, because too many wait already. It still goes into
-    /// snapshots, and the room must be loaded again.
-    fn overflow(&mut self, update: Bytes) {
-        self.took(update);
-        self.overflowed = true;
+        validate(update).is_ok_and(|facts| facts.clocks.is_empty() || facts.clocks.iter().any(is_known))
     }
 
     fn bad(&mut self, bad: &BadUpdate, out: &mut Effects) {
@@ -522,35 +469,15 @@ impl Room {
         out.broken |= self.document.is_broken();
     }
 
-    fn refuse(&mut self, from: ParticipantId, bad: &BadUpdate, out: &mut Effects) {
-        self.participants.close(from, CloseReason::Refused(bad.to_string()));
-        out.broken |= self.document.is_broken();
-    }
-
-    /// Closes a client whose edit cannot be applied, and returns true. The document may be too long together
-    /// with `begun` bytes that others still have to send, or it may be broken, which is not the client's
-    /// fault.
-    fn cannot_take(&self, from: ParticipantId, edit: &Edit, begun: usize) -> bool {
-        let reason = if self.document.is_broken() {
-            CloseReason::ClusterAway("the document is loaded anew".into())
-        } else if self.bytes + edit.update.len() + edit.bytes_behind + begun > DOCUMENT_BYTES_MAX {
-            CloseReason::TooBig("the document", DOCUMENT_BYTES_MAX)
-        } else {
-            return false;
-        };
-        self.participants.close(from, reason);
-        true
-    }
-
     /// Records an update that the document applied and that must be saved.
-    fn took(&mut self, update: Bytes) {
-        self.bytes += update.len();
-        self.recent.push(update);
+    fn took(&mut self, update: &[u8]) {
+        self.size.add(Size::of_entry(update));
         self.changed = true;
     }
 
     fn step_1(&self) -> Bytes {
-        encoded(&Message::SyncStep1(&self.document.state_vector().encode()))
+        let known = self.stored.as_ref().map(|stored| stored.known.encode());
+        encoded(&Message::SyncStep1(&known.unwrap_or_else(|| self.document.state_vector().encode())))
     }
 
     fn ms(&self, now: Instant) -> u64 {
@@ -574,5 +501,4 @@ fn encoded(message: &Message<'_>) -> Bytes {
 }
 
 #[cfg(test)]
-#[path = "state_tests.rs"]
 mod tests;

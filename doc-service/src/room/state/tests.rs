@@ -6,12 +6,25 @@ use shared::rt::time::{Duration, timeout};
 use yrs::{Doc, Text, Transact, WriteTxn};
 
 use super::*;
+use crate::memory::Memory;
 use crate::outbox::{Frame, Waiting};
-use crate::save::buffer::SaveBuffer;
+use crate::room::Edit;
+
+/// Highest weight of a document in these tests.
+const WEIGHT_MAX: usize = 1 << 28;
+
+fn size(weight: usize) -> DocumentSize {
+    let reservation = Arc::new(Memory::new(4 * WEIGHT_MAX)).reserve();
+    DocumentSize::new(reservation, 1, Size { bytes: 0, weight }, Size::default()).unwrap()
+}
+
+fn room_of(weight: usize) -> (Room, Instant) {
+    let now = Instant::now();
+    (Room::new(Document::new(Kind::Text, READ_ONLY_CLIENT), size(weight), Arc::default(), now), now)
+}
 
 fn room() -> (Room, Instant) {
-    let now = Instant::now();
-    (Room::new(Document::new(Kind::Text, READ_ONLY_CLIENT), 0, Arc::default(), now), now)
+    room_of(0)
 }
 
 /// Returns the messages that wait for a client, or an error if its connection is being closed.
@@ -34,7 +47,7 @@ fn typed(doc: &Doc, letters: &str) -> Edit {
     content.push(&mut transaction, letters);
     let update = transaction.encode_update_v1();
     let saves = shared::document::validate(&update).unwrap().state_vector();
-    Edit { update: update.into(), saves, bytes_behind: 0 }
+    Edit { update: update.into(), saves, weight_behind: 0 }
 }
 
 fn on_channel(update: &[u8]) -> Bytes {
@@ -73,7 +86,7 @@ async fn what_was_offline_is_published_without_what_everybody_knows() {
     let (first, second) = (typed(&doc, "known "), typed(&doc, "new"));
     room.request(author, Request::Edit(first.clone()), now, &mut Effects::default());
     let both = yrs::merge_updates_v1([&first.update[..], &second.update[..]]).unwrap();
-    let everything = Edit { update: both.into(), saves: second.saves.clone(), bytes_behind: 0 };
+    let everything = Edit { update: both.into(), saves: second.saves.clone(), weight_behind: 0 };
     let mut out = Effects::default();
     room.request(author, Request::Offline(everything.clone()), now, &mut out);
     assert_eq!(out.publish.len(), 1);
@@ -138,10 +151,10 @@ async fn a_hostile_edit_is_refused_before_anybody_else_meets_it() {
     messages(&ana).await.unwrap();
     // The left neighbour of the edit is in another type.
     let map = [1, 2, 7, 0, 40, 1, 1, b'm', 1, b'k', 1, 119, 1, b'v', 0x84, 7, 0, 1, b'x', 0];
-    let first = Edit { update: Bytes::copy_from_slice(&map), saves: StateVector::new(), bytes_behind: 0 };
+    let first = Edit { update: Bytes::copy_from_slice(&map), saves: StateVector::new(), weight_behind: 0 };
     let mut out = Effects::default();
     room.request(author, Request::Edit(first), now, &mut out);
-    let bad = Edit { update: Bytes::from_static(&[255; 9]), saves: StateVector::new(), bytes_behind: 0 };
+    let bad = Edit { update: Bytes::from_static(&[255; 9]), saves: StateVector::new(), weight_behind: 0 };
     room.request(author, Request::Edit(bad), now, &mut out);
     assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
     assert!(out.publish.len() <= 1 && !out.broken, "{out:?}");
@@ -277,7 +290,7 @@ async fn who_has_not_heard_an_edit_yet_gets_it_when_the_document_is_loaded_anew(
     messages(&ben).await.unwrap();
     let mut anew = Document::new(Kind::Text, READ_ONLY_CLIENT);
     anew.apply_all(&[&heard.update, &on_its_way.update]);
-    room.replace(anew, 0, &mut Effects::default());
+    room.replace(anew, &mut Effects::default());
     let news = messages(&ben).await.unwrap();
     let Ok(Message::Update(update)) = Message::decode(&news[0]) else { panic!("{news:?}") };
     assert_eq!(update, &on_its_way.update[..], "and not what it heard");
@@ -301,43 +314,40 @@ async fn an_edit_that_builds_on_an_unknown_one_makes_the_room_read_the_log() {
 }
 
 #[tokio::test]
-async fn what_is_handed_over_is_the_document_and_what_comes_meanwhile_is_handed_over_next() {
+async fn only_a_heard_edit_that_a_later_save_does_not_find_in_the_log_is_missing_there() {
     let (mut room, now) = room();
-    let author = room.join(Outbox::new(), false).unwrap();
-    let (ana, ben, cleo) = (Doc::with_client_id(1), Doc::with_client_id(2), Doc::with_client_id(3));
-    let mut out = Effects::default();
-    room.request(author, Request::Edit(typed(&ana, "own ")), now, &mut out);
-    room.received(&[on_channel(&typed(&ben, "heard ").update)], now, &mut out);
-    typed(&ben, "lost ");
-    room.received(&[on_channel(&typed(&ben, "waits ").update)], now, &mut out);
-    let mut buffer = SaveBuffer::default();
-    let RecentUpdates { updates, knows } = room.hand_over();
-    buffer.extend(updates);
-    // These edits arrive while the snapshot is made:
-    room.request(author, Request::Offline(typed(&cleo, "offline ")), now, &mut out);
-    room.read(&[typed(&ana, "read ").update], now, &mut out);
-    let buffer = buffer.encode(Kind::Text, &knows).unwrap();
-    let letters = |buffer: &SaveBuffer| text::plain(&buffer.load(Kind::Text).unwrap()).unwrap();
-    assert!(letters(&buffer).contains("own ") && letters(&buffer).contains("heard "), "{}", letters(&buffer));
-    assert!(!letters(&buffer).contains("offline ") && !letters(&buffer).contains("read "));
-    assert_eq!(buffer.since().len(), 1, "what waits");
-    let mut next = buffer;
-    let RecentUpdates { updates, knows } = room.hand_over();
-    next.extend(updates);
-    let next = next.encode(Kind::Text, &knows).unwrap();
-    assert_eq!(letters(&next), text::plain(room.document()).unwrap());
-    assert!(room.hand_over().updates.is_empty());
+    let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
+    let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| typed(&ben, letter).update);
+    room.read(std::slice::from_ref(&read_first), now, &mut out);
+    room.received(&[on_channel(&read_first), on_channel(&logged)], now, &mut out);
+    room.unlogged().begin_save();
+    room.received(&[on_channel(&unlogged)], now, &mut out);
+    room.read(&[logged], now, &mut out);
+    assert!(!room.unlogged().has_missing(), "the last one came after the log was read");
+    room.unlogged().begin_save();
+    assert!(room.unlogged().has_missing());
 }
 
 #[tokio::test]
-async fn what_is_read_from_the_log_and_waits_is_handed_over_once_and_is_no_change() {
+async fn a_room_that_is_not_loaded_sends_the_stored_bytes_and_has_no_timer() {
+    let Edit { update, saves, .. } = typed(&Doc::with_client_id(1), "stored");
+    let (ana, now) = (Outbox::new(), Instant::now());
+    let mut room = Room::stored(Kind::Text, &update, saves.clone(), size(0), Arc::default(), now);
+    let reader = room.join(ana.clone(), false).unwrap();
+    room.answer(reader, Question::Missing(StateVector::new()), now, &mut Effects::default());
+    let expected = [encoded(&Message::SyncStep1(&saves.encode())), encoded(&Message::SyncStep2(&update))];
+    assert_eq!(messages(&ana).await.unwrap(), expected);
+    assert_eq!((room.encode(), room.tick_within()), (Ok(update), None));
+}
+
+#[tokio::test]
+async fn what_is_read_from_the_log_and_waits_is_no_change() {
     let (mut room, now) = room();
     let doc = Doc::with_client_id(1);
     typed(&doc, "lost ");
     let waits = typed(&doc, "waits").update;
     room.read(std::slice::from_ref(&waits), now, &mut Effects::default());
     assert!(!room.take_changed(), "or it would be saved again and again");
-    assert_eq!(room.hand_over().updates, [waits]);
 }
 
 #[tokio::test]
@@ -352,7 +362,7 @@ async fn of_an_edit_that_fits_nowhere_nobody_gets_the_bytes_and_its_author_is_cl
     // Clients 3 and 4 write a letter after the last letter and before the first one, which is impossible.
     let misfit = |client: u8| Bytes::copy_from_slice(&[1, 1, client, 0, 0xC4, 1, 2, 1, 0, 1, b'x', 0]);
     let mut out = Effects::default();
-    let edit = Edit { update: misfit(3), saves: [(3, 1)].into_iter().collect(), bytes_behind: 0 };
+    let edit = Edit { update: misfit(3), saves: [(3, 1)].into_iter().collect(), weight_behind: 0 };
     room.request(author, Request::Edit(edit), now, &mut out);
     assert!(matches!(messages(&mallory).await, Err(CloseReason::Refused(_))));
     assert_eq!(out, Effects::default(), "nothing is published");
@@ -364,18 +374,14 @@ async fn of_an_edit_that_fits_nowhere_nobody_gets_the_bytes_and_its_author_is_cl
     let Ok(Message::Update(sound)) = Message::decode(&relayed[0]) else { panic!("{relayed:?}") };
     assert_eq!(peer.apply(sound), Ok(Applied::New));
     assert_eq!((peer.clock(4), room.document().clock(3), room.document().clock(4)), (1, 0, 1));
-    let RecentUpdates { updates, knows } = room.hand_over();
-    assert!(
-        SaveBuffer::new(Bytes::new(), updates).encode(Kind::Text, &knows).is_ok(),
-        "it goes into snapshots"
-    );
+    room.unlogged().begin_save();
+    room.read(&[typed(&Doc::with_client_id(1), "abc").update, misfit(4)], now, &mut Effects::default());
+    assert!(room.unlogged().has_missing(), "the replacement goes into the state");
 }
 
 #[tokio::test]
 async fn a_full_room_takes_nobody_more_and_a_full_document_no_edit() {
-    let now = Instant::now();
-    let document = Document::new(Kind::Text, READ_ONLY_CLIENT);
-    let mut room = Room::new(document, DOCUMENT_BYTES_MAX, Arc::default(), now);
+    let (mut room, now) = room_of(WEIGHT_MAX);
     let ana = Outbox::new();
     let author = room.join(ana.clone(), false).unwrap();
     for _ in 1..ROOM_CLIENTS_MAX {
@@ -390,7 +396,7 @@ async fn a_full_room_takes_nobody_more_and_a_full_document_no_edit() {
     }
     assert!(matches!(messages(&ana).await, Err(CloseReason::TooBig(..))));
     // A snapshot has shown that the document is shorter, and one client has left.
-    room.note_bytes(DOCUMENT_BYTES_MAX / 2);
+    room.size_mut().measured(Size::default(), Size::default(), now);
     room.leave(author, now, &mut Effects::default());
     let ben = room.join(Outbox::new(), false).unwrap();
     let mut out = Effects::default();
@@ -400,22 +406,20 @@ async fn a_full_room_takes_nobody_more_and_a_full_document_no_edit() {
 
 #[tokio::test]
 async fn of_two_long_edits_for_which_there_is_no_room_together_the_first_is_taken_whole() {
-    let now = Instant::now();
-    let document = Document::new(Kind::Text, READ_ONLY_CLIENT);
-    let mut room = Room::new(document, DOCUMENT_BYTES_MAX - 1_000, Arc::default(), now);
+    let (mut room, now) = room_of(WEIGHT_MAX - 100_000);
     let outboxes = [Outbox::new(), Outbox::new()];
     let [ana, ben] = outboxes.clone().map(|outbox| room.join(outbox, false).unwrap());
     let docs = [Doc::with_client_id(1), Doc::with_client_id(2)];
-    let mut taken = |from, doc, bytes_behind| {
+    let mut taken = |from, doc, weight_behind| {
         let mut out = Effects::default();
-        room.request(from, Request::Edit(Edit { bytes_behind, ..typed(doc, "part ") }), now, &mut out);
+        room.request(from, Request::Edit(Edit { weight_behind, ..typed(doc, "part ") }), now, &mut out);
         out.publish.len()
     };
-    assert_eq!([taken(ana, &docs[0], 600), taken(ben, &docs[1], 600)], [1, 0]);
-    assert_eq!([taken(ana, &docs[0], 500), taken(ana, &docs[0], 0)], [1, 1]);
-    assert!(matches!(messages(&outboxes[1]).await, Err(CloseReason::TooBig(..))));
+    assert_eq!([taken(ana, &docs[0], 60_000), taken(ben, &docs[1], 60_000)], [1, 0]);
+    assert_eq!([taken(ana, &docs[0], 50_000), taken(ana, &docs[0], 0)], [1, 1]);
+    assert!(matches!(messages(&outboxes[1]).await, Err(CloseReason::Full(_))));
     // Two clients that were offline may bring back the same edits.
-    let offline = Edit { bytes_behind: 600, ..typed(&Doc::with_client_id(3), "offline ") };
+    let offline = Edit { weight_behind: 60_000, ..typed(&Doc::with_client_id(3), "offline ") };
     for _ in 0..2 {
         let from = room.join(Outbox::new(), false).unwrap();
         room.request(from, Request::Offline(offline.clone()), now, &mut Effects::default());
@@ -460,7 +464,7 @@ async fn an_author_whose_edit_builds_on_an_unknown_one_is_asked_until_all_has_co
     room.tick(now + Duration::from_secs(1), &mut Effects::default());
     assert_eq!(messages(&outbox).await.unwrap(), [step_1], "asked again");
     let both = yrs::merge_updates_v1([&unsent.update[..], &second.update[..]]).unwrap();
-    let answer = Edit { update: both.into(), saves: second.saves, bytes_behind: 0 };
+    let answer = Edit { update: both.into(), saves: second.saves, weight_behind: 0 };
     room.request(author, Request::Offline(answer), now, &mut out);
     assert_eq!(text::plain(room.document()).unwrap(), "never sent second");
     let [published] = &out.publish[..] else { panic!("{out:?}") };
@@ -490,7 +494,7 @@ async fn while_an_edit_is_not_taken_no_later_one_is_counted_as_saved() {
     // An empty answer to step 1 does not bring the waiting edit, so that edit does not count as saved.
     ask(Request::Offline(Edit::default()));
     let both = yrs::merge_updates_v1([&unsent.update[..], &waits.update[..]]).unwrap();
-    ask(Request::Offline(Edit { update: both.into(), saves: waits.saves, bytes_behind: 0 }));
+    ask(Request::Offline(Edit { update: both.into(), saves: waits.saves, weight_behind: 0 }));
     let mut told = Vec::new();
     for message in messages(&outbox).await.unwrap() {
         if let Ok(Message::Saved { vector, edits }) = Message::decode(&message) {
@@ -530,18 +534,18 @@ async fn what_was_heard_and_waits_is_relayed_when_it_fits_and_not_before() {
 }
 
 #[tokio::test]
-async fn what_finds_no_room_to_wait_is_handed_over_and_the_room_is_to_be_loaded_anew() {
-    let (mut room, now) = room();
-    let doc = Doc::with_client_id(1);
-    typed(&doc, "lost ");
-    let mut waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| typed(&doc, "x").update).collect();
-    room.read(&waits, now, &mut Effects::default());
-    assert!(!room.take_overflowed());
-    let (heard, read) = (typed(&doc, "heard ").update, typed(&doc, "read ").update);
-    room.received(&[on_channel(&heard)], now, &mut Effects::default());
-    assert!(room.take_overflowed() && !room.take_overflowed());
-    room.read(std::slice::from_ref(&read), now, &mut Effects::default());
-    assert!(room.take_overflowed());
-    waits.extend([heard, read]);
-    assert_eq!(room.hand_over().updates, waits, "or the log would be trimmed and they be gone");
+async fn after_an_update_that_finds_no_room_to_wait_the_room_is_to_be_loaded_anew() {
+    for is_heard in [true, false] {
+        let (mut room, now) = room();
+        let doc = Doc::with_client_id(1);
+        typed(&doc, "lost ");
+        let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| typed(&doc, "x").update).collect();
+        room.read(&waits, now, &mut Effects::default());
+        assert!(!room.is_overflowed());
+        match (is_heard, typed(&doc, "more").update) {
+            (true, more) => room.received(&[on_channel(&more)], now, &mut Effects::default()),
+            (false, more) => room.read(&[more], now, &mut Effects::default()),
+        }
+        assert_eq!((room.is_overflowed(), room.tick_within()), (true, Some(TICK)));
+    }
 }
