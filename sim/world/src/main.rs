@@ -20,7 +20,7 @@
 //! - [`link`]: a client's connection. [`router`]: finds the right node. [`moving`]: moves a slot key by key.
 //! - [`load`]: the clients. [`oracle`]: their knowledge of each write.
 //! - [`service`]: the document service. [`desk`]: a person at a window. [`authors`]: the words that people
-//!   type.
+//!   type. [`script`]: a program that edits their text with `SET`.
 //! - [`invariants`]: rules that must hold, each in its own file.
 //! - [`trace`]: the record of a run. [`meta`]: compares two runs of one seed.
 
@@ -40,6 +40,7 @@ mod plan;
 mod readers;
 mod router;
 mod run;
+mod script;
 mod service;
 mod trace;
 mod world;

@@ -14,6 +14,7 @@ use crate::faults::{Faults, LATENCY_MS_MAX};
 use crate::load::{CLIENTS, Client, LATE_CLIENTS};
 use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{READERS, Reader};
+use crate::script::Script;
 use crate::world::{NODES, Stage, World};
 use crate::{desk, form, invariants, machine, moving, service, trace};
 
@@ -150,6 +151,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     at_one_computer(&mut sim, "late", late.into_iter().map(Client::run).collect());
     let readers: Vec<Reader> = (0..READERS).map(|number| Reader::new(Rc::clone(world), number)).collect();
     at_one_computer(&mut sim, "readers", readers.into_iter().map(Reader::run).collect());
+    at_one_computer(&mut sim, "script", vec![Script::new(Rc::clone(world)).run()]);
     let whole = Rc::clone(world);
     sim.client("admin", async move { administrate(whole).await.map_err(Into::into) });
     drive(world, &mut sim)
@@ -170,8 +172,9 @@ fn at_one_computer<F: Future<Output = ()> + 'static>(sim: &mut Sim<'_>, name: &s
 fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
     let machines = world.machines.iter().map(|machine| machine.name.clone());
     let others = world.services.iter().chain(world.desks.iter().map(|desk| &desk.computer));
-    let clients =
-        (0..CLIENTS).map(|number| format!("c{number}")).chain(["late", "readers"].map(str::to_owned));
+    let clients = (0..CLIENTS)
+        .map(|number| format!("c{number}"))
+        .chain(["late", "readers", "script"].map(str::to_owned));
     let names: Vec<String> = machines.chain(clients).chain(others.map(|other| other.name.clone())).collect();
     let mut faults: Option<Faults> = None;
     loop {
@@ -212,8 +215,8 @@ async fn administrate(world: Rc<World>) -> Result<(), String> {
     form::heal(&world, HEALING).await?;
     moving::finish(&world).await;
     invariants::equal::check(&world).await;
-    if invariants::lag::check(&world).await {
-        invariants::equal::check(&world).await;
+    if invariants::lag::check(&world).await && invariants::equal::check(&world).await.is_some() {
+        invariants::equal::check_set(&world).await;
     }
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.

@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use turmoil::net::TcpStream;
 
 use super::authors;
+use crate::script::{self, Script};
 use crate::service::{self, SERVICE_PORT};
 use crate::world::World;
 
@@ -25,11 +26,15 @@ const READING: Duration = Duration::from_secs(5);
 const MISSING_MAX: usize = 5;
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Waits until all copies are the same and no edit is in flight. Then it checks the document.
-pub(crate) async fn check(world: &Rc<World>) {
+/// Waits until all copies are the same and no edit is in flight. Then it checks the
+/// document, and returns it.
+pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
     let client = match Client::connect(service::cluster(world)).await {
         Ok(client) => client,
-        Err(error) => return world.fault(format!("a late reader cannot connect: {error}")),
+        Err(error) => {
+            world.fault(format!("a late reader cannot connect: {error}"));
+            return None;
+        }
     };
     let mut seen = Vec::new();
     let equal = timeout(TIMEOUT, async {
@@ -45,7 +50,10 @@ pub(crate) async fn check(world: &Rc<World>) {
         }
     });
     match equal.await {
-        Ok(text) => authors::check(world, &text),
+        Ok(text) => {
+            authors::check(world, &script::with_marks(&text, ""));
+            Some(text)
+        }
         Err(_) => {
             let all: BTreeSet<&str> = seen.iter().flat_map(|(_, reading)| words(reading)).collect();
             for (who, reading) in &seen {
@@ -57,7 +65,16 @@ pub(crate) async fn check(world: &Rc<World>) {
                 };
                 world.fault(format!("{TIMEOUT:?} after all was mended {who} {found}"));
             }
+            None
         }
+    }
+}
+
+/// Lets the script write while nobody types. All copies must then be exactly what it wrote.
+pub(crate) async fn check_set(world: &Rc<World>) {
+    let Some(written) = Script::new(Rc::clone(world)).mark(0).await else { return };
+    if let Some(text) = check(world).await.filter(|text| *text != written) {
+        world.fault(format!("the script wrote {written:?}, and the document is {text:?}"));
     }
 }
 
