@@ -3,7 +3,7 @@
 
 import * as Y from 'yjs'
 import { inPath } from '../address'
-import { request } from '../api'
+import { WAIT_MS, request } from '../api'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h, say } from '../ui/dom'
@@ -27,7 +27,7 @@ const LOOK_AFTER_MS = 2000
 export function watchOtherRoots (root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
   const path = `/roots/${inPath(id)}`
   let data = ''
-  const run = async (): Promise<void> => await request('DELETE', path, { document: id })
+  const run = async (): Promise<void> => await request('DELETE', path, { document: id, wait: WAIT_MS.work })
   const ask = (): void => {
     openDialog(words.otherRoots.question, [h('p', {}, words.otherRoots.hint(data))], { label: words.otherRoots.remove, isDangerous: true, run })
   }
@@ -51,7 +51,7 @@ export function watchOtherRoots (root: HTMLElement, id: string, session: Session
     const now = fingerprint(doc)
     const asks = now !== known
     try {
-      if (asks) show(now === 0 ? null : await request<OtherRoots>('GET', path, { document: id }))
+      if (asks) show(now === 0 ? null : await request<OtherRoots>('GET', path, { document: id, wait: WAIT_MS.work }))
       known = now
     } catch {
       // The status line tells of a lost connection. The next look asks again.
