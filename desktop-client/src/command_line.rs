@@ -42,7 +42,7 @@ Options:
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
     /// Opens a window.
-    Window(Options),
+    Window(Box<Options>),
     /// Prints the usage.
     Help,
     /// Prints the version.
@@ -133,7 +133,7 @@ pub fn parse(arguments: impl IntoIterator<Item = String>, defaults: Defaults) ->
         None => None,
     };
     let name = name.or(defaults.login).unwrap_or_default();
-    Ok(Request::Window(Options { server, person: Person::new(&name, color.as_deref()), document }))
+    Ok(Request::Window(Box::new(Options { server, person: Person::new(&name, color.as_deref()), document })))
 }
 
 #[cfg(test)]
@@ -184,10 +184,12 @@ mod tests {
     #[test]
     fn an_encrypted_link_believes_the_authority_that_is_named_for_it() {
         let authority = |line: &str| match parsed(line) {
-            Ok(Request::Window(Options {
-                server: Server::Service { encryption, token: Some(_), .. },
-                ..
-            })) => encryption.and_then(|encryption| encryption.authorities),
+            Ok(Request::Window(options)) => match options.server {
+                Server::Service { encryption, token: Some(_), .. } => {
+                    encryption.and_then(|encryption| encryption.authorities)
+                }
+                other => panic!("{line}: {other:?}"),
+            },
             other => panic!("{line}: {other:?}"),
         };
         for (line, file) in [

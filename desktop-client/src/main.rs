@@ -25,7 +25,7 @@ fn main() -> ExitCode {
     let defaults =
         Defaults { login: std::env::var("USER").ok(), authorities: authorities.map(PathBuf::from) };
     let options = match command_line::parse(std::env::args().skip(1), defaults) {
-        Ok(Request::Window(options)) => options,
+        Ok(Request::Window(options)) => *options,
         Ok(Request::Help) => {
             print!("{USAGE}");
             return ExitCode::SUCCESS;

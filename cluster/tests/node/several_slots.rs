@@ -215,7 +215,7 @@ fn a_replica_whose_full_sync_was_interrupted_answers_no_reads_until_it_has_caugh
 fn a_folder_in_which_such_writes_were_logged_key_by_key_is_read() {
     let mut server = primary();
     server.node.terminate();
-    let config = persistence::Config::new(&server.node.dir().join("appendonlydir"));
+    let config = persistence::Config::new(server.node.dir().join("appendonlydir"));
     let (store, _) = persistence::Store::open(&config, &()).unwrap();
     for words in [&["SET", "a", "1"][..], &["SET", "b", "2"], &["DEL", "a"], &["SET", "c", "1"]] {
         store

@@ -30,16 +30,18 @@ impl Pulse {
         sink: &mut SplitSink<WebSocket, Message>,
         mut work: Pin<&mut F>,
     ) -> F::Output {
-        while self == Pulse::Wanted {
+        if self == Pulse::Unwanted {
+            return work.await;
+        }
+        loop {
             if let Ok(done) = timeout(EVERY, work.as_mut()).await {
                 return done;
             }
             // The reader of the socket notices that it is gone.
             if sink.send(Message::Binary(Bytes::from_static(PULSE))).await.is_err() {
-                break;
+                return work.await;
             }
         }
-        work.await
     }
 
     /// Writes a message, in parts if it is long. The caller flushes.

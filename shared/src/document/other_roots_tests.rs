@@ -48,7 +48,7 @@ fn data_of_every_type_and_at_every_place_of_a_text_is_listed_and_removed() {
     type Hide = fn(&mut TransactionMut<'_>, &str);
     let places: [(&str, Hide); 9] = [
         ("a", |txn, junk| txn.get_or_insert_text("a").push(txn, junk)),
-        ("", |txn, junk| drop(txn.get_or_insert_array("").push_back(txn, junk))),
+        ("", |txn, junk| _ = txn.get_or_insert_array("").push_back(txn, junk)),
         ("xml", |txn, junk| {
             let paragraph = XmlElementPrelim::new("p", [XmlTextPrelim::new(junk).into()]);
             txn.get_or_insert_xml_fragment("xml").push_back(txn, paragraph);
@@ -57,10 +57,10 @@ fn data_of_every_type_and_at_every_place_of_a_text_is_listed_and_removed() {
             let list = txn.get_or_insert_map("deep").insert(txn, "list", ArrayPrelim::default());
             list.push_back(txn, MapPrelim::default()).insert(txn, "text", TextPrelim::new(junk));
         }),
-        (META, |txn, junk| drop(txn.get_or_insert_map(META).insert(txn, "title", junk))),
+        (META, |txn, junk| _ = txn.get_or_insert_map(META).insert(txn, "title", junk)),
         (META, |txn, junk| txn.get_or_insert_text(META).push(txn, junk)),
-        (CONTENT, |txn, junk| drop(txn.get_or_insert_map(CONTENT).insert(txn, "key", junk))),
-        (CONTENT, |txn, junk| drop(txn.get_or_insert_text(CONTENT).insert_embed(txn, 0, Any::from(junk)))),
+        (CONTENT, |txn, junk| _ = txn.get_or_insert_map(CONTENT).insert(txn, "key", junk)),
+        (CONTENT, |txn, junk| _ = txn.get_or_insert_text(CONTENT).insert_embed(txn, 0, Any::from(junk))),
         (CONTENT, |txn, junk| {
             let content = txn.get_or_insert_text(CONTENT);
             content.insert_embed(txn, 0, Any::Null);
@@ -125,11 +125,11 @@ fn one_root_is_removed_from_the_document_of_another_program() {
 #[test]
 fn a_sheet_refuses_other_roots_and_those_that_were_published_are_removed() {
     let updates = [
-        ("junk", written(2, |txn| drop(txn.get_or_insert_map("junk").insert(txn, "key", 1)))),
-        (SHEETS, written(3, |txn| drop(txn.get_or_insert_array(SHEETS).push_back(txn, 1)))),
+        ("junk", written(2, |txn| _ = txn.get_or_insert_map("junk").insert(txn, "key", 1))),
+        (SHEETS, written(3, |txn| _ = txn.get_or_insert_array(SHEETS).push_back(txn, 1))),
         (CONTENT, letters()),
     ];
-    let name = written(4, |txn| drop(txn.get_or_insert_map(NAMES).insert(txn, "one", "1")));
+    let name = written(4, |txn| _ = txn.get_or_insert_map(NAMES).insert(txn, "one", "1"));
     for (root, update) in updates {
         let mut document = merged(Kind::Sheet, &[genesis()]);
         assert_eq!((document.accept(&name), document.extra_blocks()), (Ok(Applied::New), 0));
