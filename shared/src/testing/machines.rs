@@ -122,6 +122,8 @@ impl Machines {
             let here = self.handle(machine);
             self.ip(&["link", "add", &here, "type", "veth", "peer", "name", "test", "netns", &name]);
             self.ip(&["addr", "add", &format!("{}/30", self.test_link_address(machine, 1)), "dev", &here]);
+            // An IPv6 address would appear a second or two later, and Chromium ends its requests then.
+            let _ = Command::new("ip").args(["link", "set", &here, "addrgenmode", "none"]).output();
             self.ip(&["link", "set", &here, "up"]);
             self.ip(&[
                 "-n",

@@ -13,7 +13,8 @@ use crate::rt::fs::{File, create_dir_all};
 use crate::rt::rng::Rng;
 
 const FIRST: u64 = 10_500;
-const LAST: u64 = 22_000;
+/// No port is the bus port of another one, also at the end of a row.
+const LAST: u64 = FIRST + BUS_OFFSET as u64 - 100;
 
 /// Difference between a port and its bus port.
 pub const BUS_OFFSET: u16 = 10_000;
