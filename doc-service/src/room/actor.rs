@@ -268,6 +268,7 @@ impl Actor {
                 let joined = self.room.join(outbox, wants_saved);
                 let id = joined.as_ref().ok().copied();
                 self.last_permit = None;
+                self.saving.has_saved_last = false;
                 if let (Err(_), Some(id)) = (reply.send(joined), id) {
                     // The client left while it waited.
                     self.room.leave(id, now, out);
@@ -331,7 +332,7 @@ impl Actor {
         let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_quiet();
         let is_saved = !self.saving.ticker.is_busy() && self.room.size().log().bytes == 0;
         // The clients of other services may go on typing for ever.
-        if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last())) {
+        if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last)) {
             return Err(if self.stopping.is_empty() {
                 End::Idle
             } else {

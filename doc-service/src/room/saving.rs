@@ -26,7 +26,7 @@ pub(super) struct Saving {
     /// True if the log may lack edits of the document.
     doubts_log: bool,
     /// True if the last save was that of a closing document, and has succeeded.
-    has_saved_last: bool,
+    pub(super) has_saved_last: bool,
     running: Option<Running>,
 }
 
@@ -73,11 +73,6 @@ impl Saving {
             self.doubts_log = true;
             self.ticker.changed(now);
         }
-    }
-
-    /// Returns true if the last save was that of a closing document, and has succeeded.
-    pub(super) fn has_saved_last(&self) -> bool {
-        self.has_saved_last
     }
 
     /// Waits for the next request of the running save, or for its end. It is cancel safe.
