@@ -23,9 +23,9 @@ use desktop_client::text::{TextInit, TextPage};
 use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::sheet::Position;
-use shared::document::{Kind, SheetDocument};
-use shared::testing::long_text;
+use rustidocs_document::Kind;
+use rustidocs_document::text::long_text;
+use rustidocs_sheet::{Position, SheetDocument};
 
 /// Size of the sheet that is scrolled.
 const ROWS: usize = 10_000;

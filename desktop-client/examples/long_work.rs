@@ -23,8 +23,8 @@ use gtk::glib::translate::IntoGlib;
 use gtk::{gdk, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::sheet::{Area, Position};
-use shared::document::{Kind, SheetDocument};
+use rustidocs_document::Kind;
+use rustidocs_sheet::{Area, Position, SheetDocument};
 
 /// Time after each step in which the window may still be busy with it.
 const AFTERWARDS: Duration = Duration::from_millis(1500);

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use shared::document::Kind;
+use rustidocs_document::Kind;
 use shared::names::DocumentId;
 
 use crate::session::person::is_color;

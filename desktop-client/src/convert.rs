@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use shared::document::file::{self, Format, Options};
+use rustidocs_files::{self as file, Format, Options};
 use shared::rt::fs;
 
 /// Runs the command if the arguments name it, and returns its exit code. A document may have the name

@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use desktop_client::app;
 use desktop_client::command_line::{self, Defaults, Request, USAGE};
-use desktop_client::convert;
-use shared::document::sheet::Locale;
+use desktop_client::{app, convert};
+use rustidocs_sheet::Locale;
 use tracing_subscriber::EnvFilter;
 
 /// The allocator of the C library would keep the memory of a closed document.
@@ -14,7 +13,7 @@ use tracing_subscriber::EnvFilter;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let served = shared::document::engine::serve_if_asked().or_else(shared::document::file::serve_if_asked);
+    let served = rustidocs_calc::serve_if_asked().or_else(rustidocs_files::serve_if_asked);
     if let Some(done) = served {
         return done;
     }

@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use std::sync::mpsc;
 use std::thread;
 
-use shared::document::TextDocument;
+use rustidocs_document::TextDocument;
 use shared::names::DocumentId;
 use shared::protocol::Message;
 use shared::rt::time::{Duration, Instant, now_ms};

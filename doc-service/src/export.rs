@@ -4,13 +4,13 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
+use rustidocs_calc::view::export::{to_json, workbook_to_csv};
+use rustidocs_calc::{Calculator, Values};
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
+use rustidocs_files::export::Exported;
+use rustidocs_files::{self as file, FileError};
+use rustidocs_sheet::{Cell, Workbook};
 use serde_json::json;
-use shared::document::engine::export::{to_json, workbook_to_csv};
-use shared::document::engine::{Calculator, Values};
-use shared::document::file::export::Exported;
-use shared::document::file::{self, FileError};
-use shared::document::sheet::{Cell, Workbook};
-use shared::document::{Document, Kind, READ_ONLY_CLIENT, text};
 use shared::limits::CALCULATIONS_MAX;
 use shared::rt::time::{Duration, timeout};
 

@@ -14,7 +14,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 const EXIT_USAGE: u8 = 64;
 
 fn main() -> ExitCode {
-    let served = shared::document::engine::serve_if_asked().or_else(shared::document::file::serve_if_asked);
+    let served = rustidocs_calc::serve_if_asked().or_else(rustidocs_files::serve_if_asked);
     if let Some(done) = served {
         return done;
     }

@@ -1,5 +1,5 @@
 //! The bound on the memory of documents (`--memory`). Documents count with their
-//! [weight](shared::document::update::weight), which is an estimate.
+//! [weight](rustidocs_document::update::weight), which is an estimate.
 //!
 //! | share | use |
 //! |---|---|

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
+use rustidocs_document::Kind;
 use shared::client::{Client, ClientError, Command};
-use shared::document::Kind;
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX};
 use shared::names::DocumentId;
-use shared::rt::rng;
-use shared::rt::task;
+use shared::rt::{rng, task};
 
 use crate::announce;
 use crate::auth::{Auth, Grant, Keys, Place, Places};

@@ -1,4 +1,5 @@
-//! The parts that both ends of a connection must agree on.
+//! The parts that both ends of a connection must agree on. Documents are in crates of their own, in the
+//! folders beside `src`, so that the node does not depend on them.
 //!
 //! # Layout
 //!
@@ -7,16 +8,12 @@
 //! - [`names`]: names of keys and channels of a document.
 //! - [`resp`]: the protocol between clients and nodes.
 //! - [`protocol`]: the messages of a document's channel: y-protocols, byte for byte, and *saved*.
-//! - [`document`] (feature `document`): texts and sheets on yrs, guarded against hostile updates; feature
-//!   `calc` adds values of formulas.
 //! - [`client`] (feature `client`): the client of a cluster and of its documents.
 //! - [`rt`] (feature `rt`): the only access to sockets, files, clocks and random numbers.
 //! - [`testing`] (feature `testing`): real servers for tests.
 
 #[cfg(feature = "client")]
 pub mod client;
-#[cfg(feature = "document")]
-pub mod document;
 pub mod epoch;
 pub mod limits;
 pub mod names;

@@ -5,16 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use crate::Outcome;
 use crate::child::finish;
 use crate::repository::root;
-use crate::setup;
+use crate::{Outcome, setup};
 
 /// The folder of the application, in the repository.
 pub(crate) const FOLDER: &str = "doc-service/web";
 
 /// The table of functions that the application offers, from its folder.
-const FUNCTIONS: &str = "../../shared/src/document/formula/functions.tsv";
+const FUNCTIONS: &str = "../../shared/sheet/src/formula/functions.tsv";
 
 /// Records the time of the last build. Git ignores it together with the packages.
 const STAMP: &str = "node_modules/.built";

@@ -5,7 +5,7 @@ use gtk::gio::ActionEntry;
 use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::Kind;
+use rustidocs_document::Kind;
 use shared::names::DocumentId;
 
 use super::{App, AppMsg};

@@ -7,9 +7,9 @@ use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
 use relm4::{adw, gtk};
-use shared::document::file::text::{self, TextForm};
-use shared::document::file::{self, FileError, Format, Imported, Losses, Options, process};
-use shared::document::sheet::Locale;
+use rustidocs_files::text::{self, TextForm};
+use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process};
+use rustidocs_sheet::Locale;
 use shared::rt::fs;
 
 use crate::convert::locale_name;

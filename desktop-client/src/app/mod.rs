@@ -12,10 +12,10 @@ use adw::prelude::*;
 use bytes::Bytes;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::Kind;
-use shared::document::sheet::{InputContext, Locale};
+use rustidocs_document::Kind;
+use rustidocs_document::people::Role;
+use rustidocs_sheet::{InputContext, Locale};
 use shared::names::DocumentId;
-use shared::protocol::Role;
 
 use crate::command_line::Options;
 use crate::page::{PageInput, PageOutput};

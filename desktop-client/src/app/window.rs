@@ -3,13 +3,12 @@
 use std::rc::Rc;
 
 use adw::prelude::*;
-use gtk::gio;
-use gtk::glib;
+use gtk::{gio, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::other_roots::OtherRoots;
+use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_document::people::Role;
 use shared::names::DocumentId;
-use shared::protocol::Role;
 
 use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};

@@ -1,6 +1,6 @@
-//! A different colour for everybody in the document, see [`shared::protocol::colors`].
+//! A different colour for everybody in the document, see [`rustidocs_document::people::colors`].
 
-use shared::protocol::colors;
+use rustidocs_document::people::colors;
 use shared::protocol::state_vector::ClientId;
 
 use super::person::{Peer, Person};

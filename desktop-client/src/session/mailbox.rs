@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use shared::document::Kind;
-use shared::document::other_roots::OtherRoots;
+use rustidocs_document::Kind;
+use rustidocs_document::other_roots::OtherRoots;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::rt::time::{Instant, sleep_until};

@@ -18,8 +18,8 @@
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use rustidocs_document::Kind;
 use serde_json::Value;
-use shared::document::Kind;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::ClientId;
 use shared::rt::task::Thread;
@@ -50,16 +50,15 @@ pub mod testing;
 pub mod url;
 mod worker;
 
-pub use directory::{DirectoryError, DirectoryRequest, Entry, Link, LinkRequest, Links, Listing};
-pub use mailbox::{Batch, DocumentNews, OpeningId};
-pub use person::Person;
-pub use server::Server;
-
 use directory::Directory;
+pub use directory::{DirectoryError, DirectoryRequest, Entry, Link, LinkRequest, Links, Listing};
 use journal::Folder;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
+pub use mailbox::{Batch, DocumentNews, OpeningId};
+pub use person::Person;
 use room::driver::{Opening, RoomCommand, RoomContext, random_client};
+pub use server::Server;
 use worker::{Command, Worker};
 
 /// Settings of a session.

@@ -66,7 +66,7 @@ impl Outgoing {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::Kind;
+    use rustidocs_document::Kind;
 
     use super::*;
     use crate::session::testing::handle;

@@ -1,7 +1,7 @@
 //! The people in a document: name, colour, caret.
 
+pub use rustidocs_document::people::person::{NAME_CHARS_MAX, PALETTE, Person, is_color};
 use serde::{Deserialize, Serialize};
-pub use shared::protocol::person::{NAME_CHARS_MAX, PALETTE, Person, is_color};
 
 /// Caret or selection of a person: Yjs relative positions as JSON, as in other Yjs editors.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! The state of connection and saving, in words for the person.
 
-use shared::protocol::{Access, Role};
+use rustidocs_document::people::{Access, Role};
 
 use super::saving::Progress;
 

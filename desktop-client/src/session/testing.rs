@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use rustidocs_document::Kind;
 use serde_json::Value;
-use shared::document::Kind;
 use shared::protocol::state_vector::ClientId;
 use shared::rt::fs;
 use shared::rt::rng::random_u64;

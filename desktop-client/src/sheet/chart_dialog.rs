@@ -3,7 +3,7 @@
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::document::sheet::{Area, Chart, ChartChange, ChartKind, DataLayout, Position};
+use rustidocs_sheet::{Area, Chart, ChartChange, ChartKind, DataLayout, Position};
 use shared::limits::CHART_TITLE_CHARS_MAX;
 
 use crate::ui::dialogs::confirm_on_return;

@@ -3,7 +3,7 @@
 use gtk::gdk;
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::formula::references::COLORS;
+use rustidocs_sheet::formula::references::COLORS;
 
 use crate::ui::contrast::letters_on;
 

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use shared::document::engine::filter::{Choice, Choices};
-use shared::document::sheet::Condition;
+use rustidocs_calc::view::filter::{Choice, Choices};
+use rustidocs_sheet::Condition;
 
 use super::grid::Grid;
 use crate::ui::dialogs::confirm_on_return;

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use shared::document::formula::functions::Function;
+use rustidocs_sheet::formula::functions::Function;
 
 /// Space between the help and the text that it is for, pixels.
 const GAP: i32 = 4;

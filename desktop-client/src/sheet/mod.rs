@@ -32,4 +32,4 @@ mod strokes;
 pub mod tabs;
 pub mod tools;
 
-pub use shared::document::sheet::selection;
+pub use rustidocs_sheet::selection;

@@ -8,8 +8,8 @@ use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::engine::Calculator;
-use shared::document::sheet::SheetId;
+use rustidocs_calc::Calculator;
+use rustidocs_sheet::SheetId;
 
 pub(crate) use super::binding::SheetContent;
 use super::binding::{Binding, BindingEvent, Parts};

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::sheet::search::Query;
+use rustidocs_sheet::search::Query;
 
 use crate::ui::named::named;
 

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::document::engine::sort::SortKey;
+use rustidocs_calc::view::sort::SortKey;
 use shared::limits::SORT_KEYS_MAX;
 
 use crate::ui::named::{icon_button, named};

@@ -1,6 +1,6 @@
 //! The kinds of lines around cells, as rectangles.
 
-use shared::document::sheet::style::BorderLine;
+use rustidocs_sheet::style::BorderLine;
 
 /// Calls `paint` for each part of a line: its start and end along the line, its distance before the line of
 /// the grid, and its thickness, pixels.

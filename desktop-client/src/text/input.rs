@@ -11,7 +11,7 @@ use bytes::Bytes;
 use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::text::VisibleText;
+use rustidocs_document::text::VisibleText;
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 

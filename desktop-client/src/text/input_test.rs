@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use proptest::prelude::*;
-use shared::document::{Kind, TextDocument};
+use rustidocs_document::{Kind, TextDocument};
 
 use super::*;
 use crate::session::testing::{SentCommands, handle};

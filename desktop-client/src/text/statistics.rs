@@ -1,6 +1,6 @@
 //! Counts of a text for the status bar.
 
-use shared::document::text::VisibleText;
+use rustidocs_document::text::VisibleText;
 
 /// A summary such as `1 word · 1 line`. Words are separated by white space.
 pub(super) fn summary(text: &VisibleText) -> String {

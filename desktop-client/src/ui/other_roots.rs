@@ -6,7 +6,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::document::other_roots::OtherRoots;
+use rustidocs_document::other_roots::OtherRoots;
 
 use super::banner::Banner;
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::protocol::Role;
+use rustidocs_document::people::Role;
 
 use super::named::{icon_button, named};
 use crate::session::{DirectoryError, Link, LinkRequest, Links};

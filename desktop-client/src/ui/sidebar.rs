@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use gtk::glib;
 use gtk::prelude::*;
-use gtk::{gio, pango};
+use gtk::{gio, glib, pango};
 use relm4::gtk;
-use shared::client::catalog::Search;
-use shared::document::Kind;
+use rustidocs_document::Kind;
+use rustidocs_document::catalog::Search;
 use shared::names::DocumentId;
 
 use super::named::{menu_button, named};

@@ -1,8 +1,7 @@
 //! People who fill one sheet.
 
-use shared::document::SheetDocument;
-use shared::document::sheet::genesis::FIRST_SHEET;
-use shared::document::sheet::{Area, Position};
+use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::{Area, Position, SheetDocument};
 use shared::protocol::Message;
 use shared::testing::wait;
 use tokio_tungstenite::tungstenite;

@@ -2,7 +2,7 @@
 
 use desktop_client::session::replica::TextReplica;
 use desktop_client::session::{Person, Session, Settings};
-use shared::document::Kind;
+use rustidocs_document::Kind;
 use shared::rt::time::{Duration, Instant};
 use shared::testing::{Cluster, Service, TempFolder, wait};
 

@@ -3,10 +3,10 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use rustidocs_document::update::validate;
 use serde_json::{Value, json};
 use shared::client::Client;
 use shared::client::document::DocumentClient;
-use shared::document::update::validate;
 use shared::rt::rng::{Rng, random_u64};
 use shared::rt::time::Instant;
 use yrs::{Doc, Text, Transact};

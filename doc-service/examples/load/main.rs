@@ -43,12 +43,11 @@ mod readers;
 mod replica;
 mod typing;
 
-use shared::rt::rng::random_u64;
-use shared::rt::time::Duration;
-use shared::testing::long_text;
-
 use client::{Protocol, Target};
 use meter::{Meter, STORED_AFTER};
+use rustidocs_document::text::long_text;
+use shared::rt::rng::random_u64;
+use shared::rt::time::Duration;
 
 /// Time without clients before a long document is opened. The service must run with a shorter
 /// `--idle-after`.

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use shared::document::validate;
+use rustidocs_document::validate;
 use shared::rt::time::Instant;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, Transact, Update};

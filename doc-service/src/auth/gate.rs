@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use shared::client::catalog::Found;
-use shared::client::{Catalog, Client, ClientError};
+use rustidocs_document::catalog::{Catalog, Found};
+use rustidocs_document::people::Access;
+use shared::client::{Client, ClientError};
 use shared::limits::LINK_CHANGES_MAX;
 use shared::names::DocumentId;
-use shared::protocol::Access;
 use shared::rt::time::now_ms;
 use tokio::sync::broadcast;
 

@@ -15,10 +15,10 @@
 //! A token for a workspace is for the documents that are listed there. It can create documents, but the
 //! service chooses their ids.
 
+pub use rustidocs_document::people::Role;
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
 use shared::names::DocumentId;
-pub use shared::protocol::Role;
 
 /// The claims of a token, as JSON.
 pub type Claims = Map<String, Value>;

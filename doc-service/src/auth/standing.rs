@@ -14,8 +14,8 @@
 
 use std::sync::Arc;
 
+use rustidocs_document::people::Access;
 use shared::names::DocumentId;
-use shared::protocol::Access;
 use shared::rt::time::{Duration, now_ms, timeout};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;

@@ -7,14 +7,13 @@
 
 pub mod error;
 
-use shared::client::{self, Client};
-use shared::document::Kind;
+pub use error::CatalogError;
+pub use rustidocs_document::catalog::{Found, Meta, SCHEMA, Search};
+use rustidocs_document::{Kind, catalog};
+use shared::client::Client;
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, WORKSPACE_BYTES_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::rt::rng;
-
-pub use client::catalog::{Found, Meta, SCHEMA, Search};
-pub use error::CatalogError;
 
 /// Letters for ids that the service chooses. Without vowels they form no words, and no two letters look
 /// alike.
@@ -25,7 +24,7 @@ const ID_LENGTH: usize = 16;
 /// The documents of a cluster. Checks each request against the limits.
 #[derive(Debug, Clone)]
 pub struct Catalog {
-    documents: client::Catalog,
+    documents: catalog::Catalog,
 }
 
 /// Request to create a document.
@@ -44,7 +43,7 @@ pub struct NewDocument {
 impl Catalog {
     /// Makes the catalog of the cluster behind this client.
     pub fn new(client: Client) -> Catalog {
-        Catalog { documents: client::Catalog::new(client) }
+        Catalog { documents: catalog::Catalog::new(client) }
     }
 
     /// Creates a document. If a document with this id was deleted, its deletion mark is removed.

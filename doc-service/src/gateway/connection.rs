@@ -8,7 +8,7 @@
 //! is told once, in a message that y-websocket prints on the console.
 
 use bytes::Bytes;
-use shared::document::validate;
+use rustidocs_document::validate;
 use shared::limits::{AWARENESS_STATE_BYTES_MAX, PIECE_BYTES};
 use shared::protocol::awareness::{self, Report};
 use shared::protocol::{BadMessage, Message, StateVector};
@@ -255,8 +255,9 @@ fn presence_in(update: &[u8]) -> Result<Bytes, Refusal> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     const WRITER: Rights = Rights { write: true };
 

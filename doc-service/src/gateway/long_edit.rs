@@ -4,8 +4,8 @@
 use std::iter::Peekable;
 
 use bytes::Bytes;
-use shared::document::update::{Bounds, Pieces, Update};
-use shared::document::{BadUpdate, validate};
+use rustidocs_document::update::{Bounds, Pieces, Update};
+use rustidocs_document::{BadUpdate, validate};
 use shared::limits::{MESSAGE_BYTES_MAX, PIECE_BYTES};
 
 use crate::outbox::CloseReason;

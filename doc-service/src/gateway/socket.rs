@@ -9,7 +9,7 @@ use axum::extract::ws::{CloseFrame, Message, WebSocket};
 use bytes::Bytes;
 use futures_util::stream::{FuturesUnordered, SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use shared::document::update::{Bounds, Pieces};
+use rustidocs_document::update::{Bounds, Pieces};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, LONG_MESSAGE_BYTES_MIN, PIECE_BYTES};
 use shared::names::DocumentId;
 use shared::protocol;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
+use rustidocs_document::people::Access;
 use serde::Deserialize;
 use shared::names::DocumentId;
-use shared::protocol::Access;
 
 use super::{Caller, HttpError};
 use crate::service::Service;

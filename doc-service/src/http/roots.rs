@@ -6,10 +6,10 @@ use axum::Json;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use rustidocs_document::other_roots::{self, OtherRoots};
+use rustidocs_document::{BadUpdate, Kind};
 use serde::Deserialize;
 use shared::client::document::DocumentClient;
-use shared::document::other_roots::{self, OtherRoots};
-use shared::document::{BadUpdate, Kind};
 use shared::names::DocumentId;
 
 use super::documents::document_id;

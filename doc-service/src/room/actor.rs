@@ -5,9 +5,9 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rustidocs_document::Kind;
 use shared::client::document::{DocumentClient, LogId};
 use shared::client::{ClientError, Event, Subscription};
-use shared::document::Kind;
 use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
 use shared::names::DocumentId;
 use shared::protocol::Message;

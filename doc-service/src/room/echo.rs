@@ -3,8 +3,8 @@
 //! A Yjs client answers with the edits that the room lacks, and always with all deletions that it knows. So
 //! an answer of a reader usually has deletions, and nothing new.
 
-use shared::document::Document;
-use shared::document::update::{Bounds, Delete, Update};
+use rustidocs_document::Document;
+use rustidocs_document::update::{Bounds, Delete, Update};
 
 /// Returns true if the document has everything in an update.
 pub(super) fn is_known(document: &Document, update: &[u8]) -> bool {
@@ -37,7 +37,7 @@ fn is_covered(delete: &Delete, known: &[Delete]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::{Kind, READ_ONLY_CLIENT};
+    use rustidocs_document::{Kind, READ_ONLY_CLIENT};
     use yrs::{Doc, ReadTxn, StateVector, Text, Transact, WriteTxn};
 
     use super::*;

@@ -4,7 +4,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
-use shared::document::validate;
+use rustidocs_document::validate;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 use shared::rt::time::{Duration, Instant};

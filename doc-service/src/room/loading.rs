@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rustidocs_document::{Document, Kind};
 use shared::client::document::{CatchUp, DocumentClient, LogId, Opened, State};
-use shared::document::{Document, Kind};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use shared::rt::time::Instant;
@@ -20,8 +20,7 @@ use super::state::Effects;
 use super::{Context, Room};
 use crate::catalog::Found;
 use crate::outbox::CloseReason;
-use crate::save::foreign;
-use crate::save::load;
+use crate::save::{foreign, load};
 
 impl Actor {
     /// Opens a document. It subscribes first and then reads state and log, so that no update is missed in

@@ -15,12 +15,12 @@
 //! edit, whether it was deleted, expired or evicted; the service writes it again.
 
 use bytes::Bytes;
+use rustidocs_document::text::with_lf;
+use rustidocs_document::update::{Bounds, Pieces, Update};
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, TextDocument};
 use sha1::{Digest, Sha1};
 use shared::client::document::{CatchUp, DocumentClient};
 use shared::client::{Client, ClientError, Command};
-use shared::document::text::with_lf;
-use shared::document::update::{Bounds, Pieces, Update};
-use shared::document::{Document, Kind, READ_ONLY_CLIENT, TextDocument};
 use shared::limits::{DOCUMENT_BYTES_MAX, PIECE_BYTES};
 use shared::names::DocumentId;
 use shared::protocol::Message;

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rustidocs_document::guard::Broken;
+use rustidocs_document::update::Update;
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
+use rustidocs_sheet::Workbook;
 use shared::client::document::{CatchUp, DocumentClient, LogId, State};
 use shared::client::{Client, ClientError, Command};
-use shared::document::guard::Broken;
-use shared::document::sheet::Workbook;
-use shared::document::update::Update;
-use shared::document::{Document, Kind, READ_ONLY_CLIENT, text};
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;

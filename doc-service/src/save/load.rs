@@ -2,11 +2,11 @@
 //! nothing is loaded for which there is no memory.
 
 use bytes::Bytes;
+use rustidocs_document::update::Update;
+use rustidocs_document::{BadUpdate, Document, Kind, READ_ONLY_CLIENT, rebuild};
+use rustidocs_sheet::genesis::genesis;
 use shared::client::document::{CatchUp, DocumentClient, LogId};
 use shared::client::{Client, ClientError, Command};
-use shared::document::sheet::genesis::genesis;
-use shared::document::update::Update;
-use shared::document::{BadUpdate, Document, Kind, READ_ONLY_CLIENT, rebuild};
 use shared::limits::LOG_PAGE_ENTRIES;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
@@ -208,8 +208,8 @@ pub async fn remove_culprits(
 
 #[cfg(test)]
 mod tests {
+    use rustidocs_document::text;
     use shared::client::document::{LogEntry, State};
-    use shared::document::text;
     use yrs::{Doc, Text, Transact, WriteTxn};
 
     use super::*;

@@ -3,10 +3,10 @@
 //! The service recognises its own snapshot by a digest (field `snapshot` of `doc:{ID}:meta`), which is
 //! written in the same transaction. A value with another digest comes from another program.
 
+use rustidocs_document::Kind;
 use sha1::{Digest, Sha1};
 use shared::client::document::{DocumentClient, LogId, State};
 use shared::client::{Client, ClientError, Command, Watched};
-use shared::document::Kind;
 use shared::names::DocumentId;
 use shared::resp::Value;
 

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::document::SheetDocument;
-use shared::document::engine::Calculator;
+use rustidocs_calc::Calculator;
+use rustidocs_sheet::SheetDocument;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use shared::names::DocumentId;
 use shared::protocol::lib0::NUMBER_MAX;

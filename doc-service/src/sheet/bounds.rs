@@ -1,7 +1,7 @@
 //! Bounds of what a browser may copy and fill at once. They are checked before anything is made.
 
-use shared::document::engine::Values;
-use shared::document::sheet::{Area, Axis, Cell, EditError, Position, Sheet, StyleChange};
+use rustidocs_calc::Values;
+use rustidocs_sheet::{Area, Axis, Cell, EditError, Position, Sheet, StyleChange};
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX, SHEET_MESSAGE_BYTES_MAX,
     STYLE_BYTES_MAX,
@@ -162,7 +162,7 @@ fn bytes_in_html(text: &str) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::SheetDocument;
+    use rustidocs_sheet::SheetDocument;
 
     use super::*;
 

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
+use rustidocs_calc::Values;
+use rustidocs_calc::view::chart::{Plot, Unfit};
+use rustidocs_sheet::{ChartAction, ChartChange, ChartKind, DataLayout, Position, Sheet};
 use serde::{Deserialize, Serialize};
-use shared::document::engine::Values;
-use shared::document::engine::chart::{Plot, Unfit};
-use shared::document::sheet::{ChartAction, ChartChange, ChartKind, DataLayout, Position, Sheet};
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
 
 use super::request::{self, Area, Cell, Refusal};
@@ -183,8 +183,7 @@ pub(super) fn draw_any(sheet: &Sheet, cells: &[Position]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::SheetDocument;
-    use shared::document::sheet::{Action, Area};
+    use rustidocs_sheet::{Action, Area, SheetDocument};
 
     use super::*;
 

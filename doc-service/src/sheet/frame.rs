@@ -2,23 +2,21 @@
 
 use std::ops::Range;
 
+use rustidocs_calc::view::choices::Offer;
+use rustidocs_calc::view::tools::Tools;
+use rustidocs_calc::{Look, Values};
+use rustidocs_sheet::format::choices::Choice;
+use rustidocs_sheet::rules::{StoredRule, Test};
+use rustidocs_sheet::style::{Align, Borders, VerticalAlign};
+use rustidocs_sheet::{Area, Axis, CellKey, Locale, Position, Sheet, Workbook, notes};
 use serde::Serialize;
-use shared::document::engine::choices::Offer;
-use shared::document::engine::tools::Tools;
-use shared::document::engine::{Look, Values};
-use shared::document::sheet::format::choices::Choice;
-use shared::document::sheet::rules::{StoredRule, Test};
-use shared::document::sheet::style::{Align, Borders, VerticalAlign};
-use shared::document::sheet::{Area, Axis, CellKey, Locale, Position, Sheet, Workbook, notes};
 use shared::limits::{
     SHEET_SHOWN_CHARS_MAX, SHEET_SHOWN_NAMES_MAX, SHEET_SIZE_RUNS_MAX, SHEET_VIEW_CELLS_MAX,
 };
 
-use super::viewer;
-
-use super::tables::TableNews;
-
 use super::charts::ShownChart;
+use super::tables::TableNews;
+use super::viewer;
 
 /// One message.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use shared::document::validate;
+use rustidocs_document::validate;
 use shared::limits::{PIECE_BYTES, SHEET_OUTGOING_MAX};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::document::engine::clipboard::Copied;
-use shared::document::engine::{Calculator, Values};
-use shared::document::sheet::changes::{PARTIAL, REORDERED};
-use shared::document::sheet::{Author, CellKey, Change, Edit, EditError, Position, Sheet, SheetId};
-use shared::document::{BadUpdate, SheetDocument};
+use rustidocs_calc::view::clipboard::Copied;
+use rustidocs_calc::{Calculator, Values};
+use rustidocs_document::BadUpdate;
+use rustidocs_document::people::person::Person;
+use rustidocs_sheet::changes::{PARTIAL, REORDERED};
+use rustidocs_sheet::{Author, CellKey, Change, Edit, EditError, Position, Sheet, SheetDocument, SheetId};
 use shared::limits::{DOCUMENT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
-use shared::protocol::person::Person;
 use shared::rt::time::{Duration, Instant};
 
 use super::bounds::{check_copy, check_paste};
@@ -270,7 +270,7 @@ impl Live {
                 self.people.update(viewer.client, |present| present.person = person);
                 viewer.context.year = year;
                 if let Some(locale) = locale {
-                    viewer.context.locale = shared::document::sheet::Locale::named(&locale.replace('-', "_"));
+                    viewer.context.locale = rustidocs_sheet::Locale::named(&locale.replace('-', "_"));
                     viewer.stale.all();
                     viewer.stale.formats = true;
                 }

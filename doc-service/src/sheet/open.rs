@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
-use shared::client::catalog::Found;
-use shared::document::Kind;
+use rustidocs_document::Kind;
+use rustidocs_document::catalog::Found;
 use shared::limits::{SHEET_INBOX_MESSAGES_MAX, SHEETS_SHOWN_MAX};
 use shared::names::DocumentId;
 use shared::rt::task;

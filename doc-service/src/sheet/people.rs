@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use rustidocs_document::people::colors::tell_apart;
+use rustidocs_document::people::person::Person;
+use rustidocs_document::people::presence::{Presence, SheetCursor, User};
 use shared::protocol::awareness::{self, Awareness, RENEW_MS, Report};
-use shared::protocol::colors::tell_apart;
 use shared::protocol::lib0::NUMBER_MAX;
-use shared::protocol::person::Person;
-use shared::protocol::presence::{Presence, SheetCursor, User};
 use shared::protocol::state_vector::ClientId;
 use shared::rt::rng;
 

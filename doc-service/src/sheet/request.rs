@@ -1,13 +1,13 @@
 //! Messages from a browser, see [`super`].
 
-use serde::Deserialize;
-use shared::document::sheet::action::{Action, FontStyle, LineRange};
-use shared::document::sheet::rules::{Rule, Test};
-use shared::document::sheet::search::{Query, Replacement};
-use shared::document::sheet::selection::Direction;
-use shared::document::sheet::{
+use rustidocs_sheet::action::{Action, FontStyle, LineRange};
+use rustidocs_sheet::rules::{Rule, Test};
+use rustidocs_sheet::search::{Query, Replacement};
+use rustidocs_sheet::selection::Direction;
+use rustidocs_sheet::{
     Axis, ChartAction, EditError, Position, Selection, Sheet, Style, StyleChange, Workbook,
 };
+use serde::Deserialize;
 use shared::limits::{SHEET_ACTION_CELLS_MAX, SHEET_ACTION_LINES_MAX};
 
 use super::bounds::{check_replacement, check_style, filled};
@@ -527,10 +527,9 @@ fn styled(selection: Selection) -> Result<Selection, Refusal> {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::SheetDocument;
-    use shared::document::sheet::Sides;
-    use shared::document::sheet::genesis::FIRST_SHEET;
-    use shared::document::sheet::style::{Border, BorderLine};
+    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::style::{Border, BorderLine};
+    use rustidocs_sheet::{SheetDocument, Sides};
 
     use super::*;
 
@@ -563,7 +562,7 @@ mod tests {
             (r#""clear""#, StyleChange::Clear),
         ] {
             let json = format!(r#"{{"do":"format","sheet":"s0","area":[[0,0],[0,0]],"change":{change}}}"#);
-            let cell = shared::document::sheet::Area::cell(Position::default());
+            let cell = rustidocs_sheet::Area::cell(Position::default());
             assert_eq!(action(&json, &document), Ok(Some(("s0".into(), Action::Format(cell, means)))));
         }
     }

@@ -1,9 +1,9 @@
 //! A search of a browser.
 
-use shared::document::engine::Values;
-use shared::document::engine::search::{Match, Matches};
-use shared::document::sheet::Workbook;
-use shared::document::sheet::search::Query;
+use rustidocs_calc::Values;
+use rustidocs_calc::view::search::{Match, Matches};
+use rustidocs_sheet::Workbook;
+use rustidocs_sheet::search::Query;
 
 use super::viewer::{Selected, Viewer};
 

@@ -1,8 +1,8 @@
 //! Sum, average and count of the cells that a browser has selected.
 
-use shared::document::engine::Values;
-use shared::document::engine::summary::SUMMED_CELLS_MAX;
-use shared::document::sheet::{Position, Sheet, Workbook, format};
+use rustidocs_calc::Values;
+use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
+use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
 use super::bounds::filled;
 use super::frame::Summary;
@@ -62,8 +62,7 @@ impl Summaries {
 
 #[cfg(test)]
 mod tests {
-    use shared::document::SheetDocument;
-    use shared::document::sheet::Axis;
+    use rustidocs_sheet::{Axis, SheetDocument};
 
     use super::*;
 

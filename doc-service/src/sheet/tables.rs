@@ -24,11 +24,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rustidocs_calc::Values;
+use rustidocs_calc::view::filter::Choices;
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::{Action, Condition, Filter, OwnFilter, OwnFilters, Sheet, SheetId, Workbook};
 use serde::{Deserialize, Serialize};
-use shared::document::engine::Values;
-use shared::document::engine::filter::Choices;
-use shared::document::sheet::action::LineRange;
-use shared::document::sheet::{Action, Condition, Filter, OwnFilter, OwnFilters, Sheet, SheetId, Workbook};
 
 use super::frame::ShownCell;
 use super::request::{Area, Line, Lines};
@@ -145,7 +145,7 @@ impl KeptFilter {
     pub(super) fn all(workbook: &Workbook, own: &OwnFilters) -> Vec<KeptFilter> {
         let kept = |(id, own): (&SheetId, &Arc<OwnFilter>)| {
             let sheet = workbook.sheet(id)?;
-            let col = |line: shared::document::sheet::Line| sheet.cols().id(line).into_owned();
+            let col = |line: rustidocs_sheet::Line| sheet.cols().id(line).into_owned();
             let Filter { header, cols, conditions } = &own.filter;
             Some(KeptFilter {
                 sheet: id.to_string(),
@@ -304,11 +304,11 @@ impl ShownChoices {
 impl TableNews {
     /// Adds the frozen lines and the filter of a sheet.
     pub fn describe(&mut self, sheet: &Sheet, values: &Values) {
-        let ids = |lines: &shared::document::sheet::Lines| {
+        let ids = |lines: &rustidocs_sheet::Lines| {
             (0..lines.frozen()).filter_map(|at| Some(lines.id(lines.at(at)?).into_owned())).collect()
         };
         self.frozen = Some([ids(sheet.rows()), ids(sheet.cols())]);
-        let groups = |lines: &shared::document::sheet::Lines| {
+        let groups = |lines: &rustidocs_sheet::Lines| {
             let groups = lines.shown_groups();
             groups.map(|group| (group.first, group.last, group.level, group.collapsed)).collect()
         };

@@ -3,9 +3,9 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
-use shared::document::engine::Values;
-use shared::document::engine::clipboard::Copied;
-use shared::document::sheet::{
+use rustidocs_calc::Values;
+use rustidocs_calc::view::clipboard::Copied;
+use rustidocs_sheet::{
     Area, CellKey, InputContext, Locale, OwnFilters, Position, Selection, Sheet, SheetId, Workbook,
 };
 use shared::limits::{SHEET_NOTES_MAX, SHEET_SHOWN_CHARS_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEW_LINES_MAX};
@@ -277,7 +277,7 @@ impl Viewer {
 mod tests {
     use std::sync::Arc;
 
-    use shared::document::SheetDocument;
+    use rustidocs_sheet::SheetDocument;
 
     use super::*;
 

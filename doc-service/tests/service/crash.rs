@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{self, JoinHandle};
 
-use shared::document::TextDocument;
+use rustidocs_document::TextDocument;
 use shared::protocol::{Message, StateVector};
 use shared::rt::rng::{Rng, random_u64};
 use shared::rt::time::{Duration, Instant, now_ms};

@@ -5,9 +5,9 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use rustidocs_calc::Program;
+use rustidocs_files::{FileError, Options, process};
 use serde_json::{Value, json};
-use shared::document::engine::Program;
-use shared::document::file::{FileError, Options, process};
 use shared::limits::SHEET_CELLS_MAX;
 use shared::rt::fs;
 use shared::testing::{Service, TempFolder, binary, npm, office, wait};

@@ -3,9 +3,9 @@
 //! map in another. The service accepts every update as it is, in any order, and the saved document equals the
 //! one that Yjs has.
 
+use rustidocs_document::text::contents::Contents;
+use rustidocs_document::{Applied, Document, Kind, text};
 use serde_json::{Value, json};
-use shared::document::text::contents::Contents;
-use shared::document::{Applied, Document, Kind, text};
 use shared::testing::cases;
 
 use crate::support::yjs::Yjs;

@@ -1,9 +1,11 @@
 //! Tests rights: pages of other origins, tokens, links, and the names that others see.
 
+use rustidocs_document::people::presence::Presence;
+use rustidocs_document::people::{Access, Role};
 use serde_json::{Value, json};
 use shared::limits::PERSON_SHEETS_MAX;
+use shared::protocol::Message;
 use shared::protocol::awareness::{self, Report};
-use shared::protocol::{Access, Message, Role, presence::Presence};
 use shared::rt::time::{Duration, Instant};
 use shared::testing::{Cluster, Service, wait};
 

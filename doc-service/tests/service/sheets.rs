@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use rustidocs_document::people::person::PALETTE;
+use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::{Area, SheetDocument};
 use serde_json::{Value, json};
-use shared::document::SheetDocument;
-use shared::document::sheet::Area;
-use shared::document::sheet::genesis::FIRST_SHEET;
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX};
 use shared::protocol::Message;
-use shared::protocol::person::PALETTE;
 use shared::rt::time::Instant;
 use shared::testing::wait;
 use tokio_tungstenite::tungstenite::Message as Frame;

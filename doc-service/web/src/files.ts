@@ -12,7 +12,7 @@ const ENDINGS = '.xlsx,.xlsm,.ods,.csv,.tsv,.tab,.txt'
 /** Encodings to choose from. A guessed one is added. */
 const ENCODINGS = ['UTF-8', 'windows-1252', 'windows-1250', 'windows-1251', 'UTF-16LE', 'Shift_JIS', 'GBK']
 
-/** Number of lost parts of each kind, by the codes of `shared/src/document/file/losses.rs`. */
+/** Number of lost parts of each kind, by the codes of `shared/files/src/losses.rs`. */
 export type Losses = Partial<Record<keyof typeof words.files.parts, number>>
 
 /** How a text file is written. */

@@ -3,5 +3,5 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|pieces: Vec<(String, u16)>| {
-    shared::testing::document_laws::formulas_mean_the_same_when_typed_again(&pieces);
+    rustidocs_sheet::laws::formulas_mean_the_same_when_typed_again(&pieces);
 });

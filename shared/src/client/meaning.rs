@@ -75,8 +75,7 @@ impl Client {
     ///
     /// # Errors
     /// The owner of the key does not answer, or a primary has an unsafe setting.
-    #[cfg(feature = "document")]
-    pub(crate) async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
+    pub async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
         let core = self.core();
         if let Some(owner) = self.slot_map().owner(crate::slot::Slot::of_key(key.as_bytes())) {
             // The owner may be gone. The write then finds its successor.

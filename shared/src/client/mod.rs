@@ -29,13 +29,10 @@
 //! - `meaning`: the meaning of *saved* on them.
 //! - `watch`: transactions that depend on values that were read before.
 //! - [`document`]: the client for one document: open, publish, *saved*.
-//! - [`catalog`]: the list of documents.
 
 pub mod address;
 pub mod backoff;
 pub mod capabilities;
-#[cfg(feature = "document")]
-pub mod catalog;
 pub mod command;
 pub mod config;
 pub mod connection;
@@ -55,8 +52,6 @@ mod topology;
 mod watch;
 
 pub use address::Address;
-#[cfg(feature = "document")]
-pub use catalog::Catalog;
 pub use command::Command;
 pub use config::ClientConfig;
 pub use encryption::Encryption;

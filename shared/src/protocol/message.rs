@@ -45,8 +45,9 @@ pub enum Message<'a> {
         /// the order in which they were sent, so this number includes deletions.
         edits: u64,
     },
-    /// The right of the client to the document: the JSON of [`super::access`]. The service sends it before
-    /// all other messages, and again when it changes. Only clients that asked for it get it (`?access=1`).
+    /// The right of the client to the document: the JSON of `people::Access` in `rustidocs-document`. The
+    /// service sends it before all other messages, and again when it changes. Only clients that asked for it
+    /// get it (`?access=1`).
     Access(&'a str),
 }
 
@@ -160,8 +161,9 @@ impl<'a> Message<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     #[test]
     fn bytes_equal_those_of_y_protocols() {

@@ -22,11 +22,9 @@
 //! - [`process`]: a child process with its log. [`binary`]: paths of our programs. [`wire`]: a blocking RESP
 //!   connection.
 //! - [`node`]: one server. [`cluster`]: several servers. [`service`]: the document service. [`npm`]: packages
-//!   of Node.js. `script` (feature `document`): programs for Node.js. [`certificates`]: for TLS.
+//!   of Node.js. [`script`]: programs for Node.js. [`certificates`]: for TLS.
 //! - [`machines`]: networks that can be cut, with a cluster on them. [`office`]: LibreOffice.
-//! - [`laws`]: properties of RESP that hold for any input. `document_laws` (feature `document`): the same for
-//!   documents.
-//! - `long_text` (feature `document`): a document for measurements.
+//! - [`laws`]: properties of RESP that hold for any input.
 
 // A test helper that cannot go on ends the test with a message.
 #![allow(clippy::expect_used, clippy::panic)]
@@ -34,19 +32,14 @@
 pub mod binary;
 pub mod certificates;
 pub mod cluster;
-#[cfg(feature = "document")]
-pub mod document_laws;
 pub mod folder;
 pub mod laws;
-#[cfg(feature = "document")]
-pub mod long_text;
 pub mod machines;
 pub mod node;
 pub mod npm;
 pub mod office;
 pub mod ports;
 pub mod process;
-#[cfg(feature = "document")]
 pub mod script;
 pub mod service;
 pub mod wait;
@@ -57,7 +50,6 @@ pub use cluster::Cluster;
 pub use folder::TempFolder;
 pub use node::Node;
 pub use process::Process;
-#[cfg(feature = "document")]
 pub use script::Script;
 pub use service::Service;
 pub use wire::Wire;

@@ -5,8 +5,6 @@
 
 mod calls;
 mod document_client;
-#[cfg(feature = "document")]
-mod documents;
 mod encryption;
 mod faults;
 mod ours;

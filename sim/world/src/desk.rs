@@ -8,7 +8,7 @@ use std::time::Duration;
 use desktop_client::session::replica::TextReplica;
 use desktop_client::session::status::Connection;
 use desktop_client::session::{DocumentHandle, Person, Server, Session, Settings};
-use shared::document::Kind;
+use rustidocs_document::Kind;
 use shared::rt::rng::Rng;
 use tokio::time::sleep;
 

@@ -7,15 +7,24 @@ use std::process::Command;
 /// The dependencies of each of our crates that are allowed, as in the table of ARCHITECTURE.md.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("shared", &[]),
+    (DOCUMENT, &["shared"]),
+    (SHEET, &["shared", DOCUMENT]),
+    (CALC, &["shared", DOCUMENT, SHEET]),
+    (FILES, &["shared", DOCUMENT, SHEET, CALC]),
     ("persistence", &["shared"]),
     ("cluster", &["shared", "persistence"]),
-    ("doc-service", &["shared"]),
-    ("desktop-client", &["shared"]),
+    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES]),
+    ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES]),
     ("xtask", &[]),
 ];
 
-/// Crates that must also build on a machine without a window system.
-const WINDOWLESS: [&str; 4] = ["shared", "persistence", "cluster", "doc-service"];
+const DOCUMENT: &str = "rustidocs-document";
+const SHEET: &str = "rustidocs-sheet";
+const CALC: &str = "rustidocs-calc";
+const FILES: &str = "rustidocs-files";
+
+/// Crates that must also build on a machine without a window system, with all that they import.
+const WINDOWLESS: [&str; 2] = ["cluster", "doc-service"];
 
 /// Beginnings of the names of crates that need the libraries of a window system.
 const WINDOW_LIBRARIES: [&str; 6] = ["adw", "gdk", "gtk", "libadwaita", "relm4", "sourceview"];
@@ -23,7 +32,7 @@ const WINDOW_LIBRARIES: [&str; 6] = ["adw", "gdk", "gtk", "libadwaita", "relm4",
 /// Checks the manifest of every crate, and its dependencies.
 pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String> {
     for (name, allowed) in MAY_IMPORT {
-        let path = root.join(name).join("Cargo.toml");
+        let path = root.join(name.replace("rustidocs-", "shared/")).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         check_manifest(name, allowed, &manifest, faults);
     }

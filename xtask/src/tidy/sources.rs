@@ -15,9 +15,9 @@ const FACADE_ONLY: &[&str] = &[
     "getrandom::",
 ];
 
-/// Folders in which this rule holds.
+/// Folders in whose `src` this rule holds.
 const UNDER_FACADE: &[&str] =
-    &["shared/src/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
+    &["shared/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
 
 /// Files in which a program starts. Only they may read the environment, because no other behaviour may depend
 /// on it.
@@ -70,7 +70,8 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
 
 fn under_facade(name: &str) -> bool {
     let test = name.ends_with("_test.rs") || name.ends_with("/tests.rs") || name.contains("/testing");
-    !test && !name.starts_with("shared/src/rt/") && UNDER_FACADE.iter().any(|folder| name.starts_with(folder))
+    let is_product = !test && name.contains("/src/") && !name.starts_with("shared/src/rt/");
+    is_product && UNDER_FACADE.iter().any(|folder| name.starts_with(folder))
 }
 
 /// Number of lines before the tests of a file.

@@ -1,10 +1,10 @@
 //! The list of documents, by RESP from the cluster's own keys. The document service uses the same keys.
 
-use shared::client::catalog::{Found, Meta, Search};
-use shared::client::{Catalog, Client, ClientError, Command};
-use shared::document::Kind;
+use rustidocs_document::Kind;
+use rustidocs_document::catalog::{Catalog, Found, Meta, Search};
+use rustidocs_document::people::Role;
+use shared::client::{Client, ClientError, Command};
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
-use shared::protocol::Role;
 use shared::rt::rng::random_u64;
 use shared::rt::time::{Duration, timeout};
 use tokio::sync::OnceCell;

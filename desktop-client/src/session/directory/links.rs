@@ -1,10 +1,10 @@
 //! Links to a document, through the document service.
 
 use hyper::{Method, StatusCode};
+use rustidocs_document::people::Role;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
-use shared::protocol::Role;
 
 use super::DirectoryError;
 use super::service::{Answer, ServiceDirectory, done, refused};

@@ -5,10 +5,10 @@
 //! - [`service`]: by HTTP from the document service. [`links`]: links to a document.
 //! - [`cluster`]: by RESP from the cluster's own keys.
 
+use rustidocs_document::Kind;
+use rustidocs_document::people::Role;
 use serde::Deserialize;
-use shared::document::Kind;
 use shared::names::DocumentId;
-use shared::protocol::Role;
 
 use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
 use super::server::Server;

@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use shared::document::Kind;
+use rustidocs_document::Kind;
 use shared::names::DocumentId;
 use shared::rt::fs::{self, File};
 use shared::rt::rng::random_u64;

@@ -6,9 +6,9 @@
 //! - [`cluster`]: to the cluster itself, by RESP.
 //! - [`control`]: requests to save edits made by RESP, and news of a deletion.
 
-use shared::document::Kind;
+use rustidocs_document::Kind;
+use rustidocs_document::people::Access;
 use shared::names::DocumentId;
-use shared::protocol::Access;
 use shared::rt::task::JoinHandle;
 use shared::rt::time::timeout;
 use tokio::sync::mpsc;

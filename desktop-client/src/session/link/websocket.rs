@@ -6,12 +6,13 @@ use std::collections::VecDeque;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use parking_lot::Mutex;
+use rustidocs_document::people::Access;
 use serde_json::Value;
 use shared::client::Encryption;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::pulse::{Parts, SILENCE_MAX};
-use shared::protocol::{Access, Message, StateVector};
+use shared::protocol::{Message, StateVector};
 use shared::rt::net::TcpStream;
 use shared::rt::task;
 use shared::rt::time::timeout;
@@ -276,7 +277,7 @@ async fn write(
 mod tests {
     use std::path::PathBuf;
 
-    use shared::protocol::Role;
+    use rustidocs_document::people::Role;
     use shared::rt::net::TcpListener;
     use shared::rt::tls::pem::Identity;
     use shared::rt::tls::{ClientCertificates, ServerTls, Versions};

@@ -1,6 +1,6 @@
 //! Changes that a page makes to its view.
 
-use shared::document::text::Delta;
+use rustidocs_document::text::Delta;
 
 /// One change. Positions are Unicode scalars. They are valid if the changes are made in order.
 #[derive(Debug, Clone, PartialEq, Eq)]

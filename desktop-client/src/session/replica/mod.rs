@@ -7,8 +7,8 @@
 //!
 //! # Layout
 //!
-//! - [`text`]: a text and its undo, on `shared::document::TextDocument`.
-//! - [`sheet`]: a sheet document and its undo, on `shared::document::SheetDocument`.
+//! - [`text`]: a text and its undo, on `rustidocs_document::TextDocument`.
+//! - [`sheet`]: a sheet document and its undo, on `rustidocs_sheet::SheetDocument`.
 //! - [`change`]: changes that a page makes to its view.
 
 pub mod change;

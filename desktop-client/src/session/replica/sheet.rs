@@ -1,8 +1,7 @@
 //! A sheet document that this window edits. Undo is only for the edits of this window.
 
 use bytes::Bytes;
-use shared::document::SheetDocument;
-use shared::document::sheet::{Change, InputContext, OwnFilters, Workbook};
+use rustidocs_sheet::{Change, InputContext, OwnFilters, SheetDocument, Workbook};
 use shared::protocol::state_vector::ClientId;
 
 use super::text::Broken;

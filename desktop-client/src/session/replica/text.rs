@@ -1,11 +1,10 @@
 //! A text that this window edits. Undo is only for the edits of this window.
 
 use bytes::Bytes;
+use rustidocs_document::TextDocument;
+use rustidocs_document::text::anchor::Side;
+use rustidocs_document::text::{Anchor, TextChange, VisibleText, delta};
 use serde_json::Value;
-use shared::document::TextDocument;
-use shared::document::text::anchor::Side;
-use shared::document::text::delta;
-use shared::document::text::{Anchor, TextChange, VisibleText};
 use shared::protocol::state_vector::ClientId;
 use shared::rt::time::Instant;
 

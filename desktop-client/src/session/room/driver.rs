@@ -6,11 +6,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rustidocs_document::Kind;
+use rustidocs_document::people::{Access, Role};
 use serde_json::Value;
-use shared::document::Kind;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
-use shared::protocol::{Access, Role};
 use shared::rt::rng::{Rng, random_u64};
 use shared::rt::task;
 use shared::rt::time::{Duration, Instant, sleep_until};

@@ -1,7 +1,8 @@
 //! Messages between a room and its link. They are the same for every kind of link.
 
 use bytes::Bytes;
-use shared::protocol::{Access, StateVector};
+use rustidocs_document::people::Access;
+use shared::protocol::StateVector;
 
 /// Messages from the room to the server, through the link.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,12 +15,13 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_document::people::{Access, Role};
+use rustidocs_document::update::{Bounds, Pieces};
+use rustidocs_document::{Applied, BadUpdate, Document, Kind, validate};
 use serde_json::Value;
-use shared::document::other_roots::OtherRoots;
-use shared::document::update::{Bounds, Pieces};
-use shared::document::{Applied, BadUpdate, Document, Kind, validate};
+use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
-use shared::protocol::{Access, Role, StateVector};
 
 use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
 use super::notice::sentence;

@@ -1,8 +1,8 @@
 //! Keeps the list of a document's other roots up to date. Making it reads the whole document, so that is
 //! done only when it may have changed, and not often.
 
-use shared::document::Document;
-use shared::document::other_roots::{self, OtherRoots};
+use rustidocs_document::Document;
+use rustidocs_document::other_roots::{self, OtherRoots};
 use shared::protocol::StateVector;
 
 use crate::session::limits::OTHER_ROOTS_WAIT_MS;

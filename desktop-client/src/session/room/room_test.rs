@@ -1,8 +1,8 @@
 //! Rooms that exchange messages with each other, and with a server that keeps everything it gets.
 
 use proptest::prelude::*;
-use shared::document::TextDocument;
-use shared::document::text::plain;
+use rustidocs_document::TextDocument;
+use rustidocs_document::text::plain;
 
 use super::*;
 

@@ -4,10 +4,9 @@ use std::rc::Rc;
 
 use gtk::glib;
 use relm4::gtk;
-use shared::document::SheetDocument;
-use shared::document::guard::Broken;
-use shared::document::sheet::action::{Action, FontStyle, LineRange};
-use shared::document::sheet::{Area, Axis, Edit, EditError, InputContext, SheetId};
+use rustidocs_document::guard::Broken;
+use rustidocs_sheet::action::{Action, FontStyle, LineRange};
+use rustidocs_sheet::{Area, Axis, Edit, EditError, InputContext, SheetDocument, SheetId};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::grid::{Grid, GridEvent, Part};

@@ -1,6 +1,6 @@
 //! Edits of cells, lines and sheets.
 
-use shared::document::sheet::Axis;
+use rustidocs_sheet::Axis;
 
 use super::testing::{Fixture, area, at};
 use crate::sheet::grid::{GridEvent, Part};

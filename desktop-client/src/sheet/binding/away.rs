@@ -15,8 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gtk::glib;
 use relm4::gtk;
-use shared::document::SheetDocument;
-use shared::document::sheet::{Order, Sheet, SheetId};
+use rustidocs_sheet::{Order, Sheet, SheetDocument, SheetId};
 use tokio::sync::oneshot;
 
 use super::{Binding, BindingEvent};

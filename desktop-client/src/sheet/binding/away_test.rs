@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::sheet::Axis;
+use rustidocs_sheet::Axis;
 
 use super::testing::{Fixture, area, at};
 use crate::sheet::grid::GridEvent;

@@ -9,8 +9,8 @@ use adw::prelude::*;
 use gtk::gdk_pixbuf::Pixbuf;
 use gtk::{gdk, gio, glib};
 use relm4::{adw, gtk};
-use shared::document::engine::chart::{Plot, Unfit};
-use shared::document::sheet::{Action, Area, Chart, ChartAction, ChartChange};
+use rustidocs_calc::view::chart::{Plot, Unfit};
+use rustidocs_sheet::{Action, Area, Chart, ChartAction, ChartChange};
 
 use super::Binding;
 use crate::sheet::axis::Axis;

@@ -1,6 +1,6 @@
 //! Charts in the window, while others edit.
 
-use shared::document::sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::genesis::FIRST_SHEET;
 
 use super::*;
 use crate::sheet::binding::testing::{Fixture, at};

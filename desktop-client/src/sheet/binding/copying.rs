@@ -6,8 +6,8 @@ use std::time::Duration;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use shared::document::engine::clipboard::Copied;
-use shared::document::sheet::{Area, SheetId};
+use rustidocs_calc::view::clipboard::Copied;
+use rustidocs_sheet::{Area, SheetId};
 
 use super::away::Places;
 use super::{Binding, BindingEvent};

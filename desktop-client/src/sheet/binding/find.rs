@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shared::document::engine::search::{Match, Matches};
-use shared::document::sheet::Area;
-use shared::document::sheet::search::{Query, Replacement};
+use rustidocs_calc::view::search::{Match, Matches};
+use rustidocs_sheet::Area;
+use rustidocs_sheet::search::{Query, Replacement};
 use shared::limits::SHEET_CELLS_MAX;
 
 use super::Binding;

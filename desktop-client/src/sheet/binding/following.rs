@@ -2,8 +2,7 @@
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::formula;
-use shared::document::sheet::{CellKey, SheetId, Workbook};
+use rustidocs_sheet::{CellKey, SheetId, Workbook, formula};
 
 use super::Binding;
 use crate::sheet::selection::{Position, Selection};

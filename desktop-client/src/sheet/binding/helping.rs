@@ -7,8 +7,8 @@ use gtk::gdk::{Key, ModifierType};
 use gtk::pango;
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::formula::functions::{FUNCTIONS, Function, Place, place_at_end};
-use shared::document::formula::references::{Mark, marks, turn_dollars};
+use rustidocs_sheet::formula::functions::{FUNCTIONS, Function, Place, place_at_end};
+use rustidocs_sheet::formula::references::{Mark, marks, turn_dollars};
 
 use super::Binding;
 use crate::sheet::colors;

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gdk, gio, glib};
 use relm4::gtk;
-use shared::document::sheet::Axis;
-use shared::document::sheet::action::{Action, LineRange};
+use rustidocs_sheet::Axis;
+use rustidocs_sheet::action::{Action, LineRange};
 
 use super::{Binding, outline, tables};
 use crate::sheet::grid::Part;

@@ -30,12 +30,11 @@ use std::sync::Arc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::SheetDocument;
-use shared::document::engine::clipboard::Copied;
-use shared::document::engine::{Calculator, Values};
-use shared::document::guard;
-use shared::document::sheet::changes::PARTIAL;
-use shared::document::sheet::{CellKey, Change, Edit, OwnFilters, Sheet, SheetId, Workbook};
+use rustidocs_calc::view::clipboard::Copied;
+use rustidocs_calc::{Calculator, Values};
+use rustidocs_document::guard;
+use rustidocs_sheet::changes::PARTIAL;
+use rustidocs_sheet::{CellKey, Change, Edit, OwnFilters, Sheet, SheetDocument, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
 use super::filter_bar::FilterBar;

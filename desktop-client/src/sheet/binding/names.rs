@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::sheet::SheetId;
-use shared::document::sheet::action::Action;
-use shared::document::sheet::names::is_usable_name;
+use rustidocs_sheet::SheetId;
+use rustidocs_sheet::action::Action;
+use rustidocs_sheet::names::is_usable_name;
 
 use super::{Binding, BindingEvent};
 use crate::sheet::selection::{Area, Position, Selection};

@@ -7,10 +7,10 @@ use gtk::gdk::Key;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use shared::document::engine::choices::Offer;
-use shared::document::sheet::action::Action;
-use shared::document::sheet::notes::words;
-use shared::document::sheet::{Area, CellKey, SheetId};
+use rustidocs_calc::view::choices::Offer;
+use rustidocs_sheet::action::Action;
+use rustidocs_sheet::notes::words;
+use rustidocs_sheet::{Area, CellKey, SheetId};
 
 use super::away::{NOT_DONE, Places};
 use super::typing::DELETED;

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use relm4::gtk::{gdk, glib};
-use shared::document::sheet::Sheet;
-use shared::protocol::presence::SheetCursor;
+use rustidocs_document::people::presence::SheetCursor;
+use rustidocs_sheet::Sheet;
 
 use super::Binding;
 use crate::session::person::Peer;

@@ -1,7 +1,7 @@
 //! Selections of people, sent and drawn, while the sheet changes.
 
+use rustidocs_sheet::Axis;
 use serde_json::{Value, json};
-use shared::document::sheet::Axis;
 
 use super::testing::{Fixture, area, at};
 use crate::session::Person;
@@ -115,6 +115,6 @@ fn undo_says_that_it_leaves_what_another_has_typed_since() {
         fixture.binding.undo();
         fixture.binding.wait();
         assert_eq!(fixture.text("A1"), "Ben");
-        assert_eq!(fixture.told(), [shared::document::sheet::changes::PARTIAL]);
+        assert_eq!(fixture.told(), [rustidocs_sheet::changes::PARTIAL]);
     });
 }

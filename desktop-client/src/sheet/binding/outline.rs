@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use relm4::gtk::gio;
-use shared::document::sheet::Axis;
-use shared::document::sheet::action::{Action, LineRange};
-use shared::document::sheet::outline::Group;
+use rustidocs_sheet::Axis;
+use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_sheet::outline::Group;
 
 use super::Binding;
 use crate::sheet::selection::Selection;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::formula;
+use rustidocs_sheet::formula;
 
 use super::Binding;
 use crate::sheet::cell_editor::has_keyboard;

@@ -1,6 +1,6 @@
 //! Pointing at cells while a formula is typed, and scrolling below the last row.
 
-use shared::document::sheet::{Area, Axis, Position};
+use rustidocs_sheet::{Area, Axis, Position};
 
 use super::testing::{Fixture, area, at};
 use crate::sheet::cell_editor::Outcome;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
-use shared::document::sheet::{Area, Axis};
+use rustidocs_sheet::{Area, Axis};
 
 use super::testing::{Fixture, at};
 use crate::sheet::cell_editor::Outcome;

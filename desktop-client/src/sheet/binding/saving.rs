@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shared::document::sheet::Workbook;
+use rustidocs_sheet::Workbook;
 
 use super::Binding;
 

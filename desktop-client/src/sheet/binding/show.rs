@@ -6,8 +6,8 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use shared::document::sheet::changes::{REORDERED, torn};
-use shared::document::sheet::{Area, CellKey, Change, Lines, SheetId};
+use rustidocs_sheet::changes::{REORDERED, torn};
+use rustidocs_sheet::{Area, CellKey, Change, Lines, SheetId};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::axis::Axis;

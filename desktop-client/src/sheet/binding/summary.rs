@@ -1,7 +1,7 @@
 //! Summary of the selection for the status bar, or the explanation of a cell's error.
 
-use shared::document::engine::Value;
-use shared::document::sheet::format;
+use rustidocs_calc::Value;
+use rustidocs_sheet::format;
 
 use super::Binding;
 use super::explained::explained;

@@ -5,13 +5,13 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gdk, gio};
 use relm4::{adw, gtk};
-use shared::document::address::column_name;
-use shared::document::engine::Values;
-use shared::document::engine::filter::{FilterChange, read_limit};
-use shared::document::engine::region::Region;
-use shared::document::engine::sort::SortKey;
-use shared::document::sheet::action::{Action, LineRange};
-use shared::document::sheet::{Area, Axis, Condition, Line, Sheet};
+use rustidocs_calc::Values;
+use rustidocs_calc::view::filter::{FilterChange, read_limit};
+use rustidocs_calc::view::region::Region;
+use rustidocs_calc::view::sort::SortKey;
+use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_sheet::address::column_name;
+use rustidocs_sheet::{Area, Axis, Condition, Line, Sheet};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::filter_popover::{self, Chosen, ColumnFilter};
@@ -292,7 +292,7 @@ impl Binding {
     fn open_filter(self: &Rc<Self>, values: &Values, cell: Selection) {
         let col = cell.active.col;
         let locale = self.replica.borrow().workbook().input_context().locale;
-        let limit = |number: f64| shared::document::sheet::format::show(number, None, &locale);
+        let limit = |number: f64| rustidocs_sheet::format::show(number, None, &locale);
         let read = |sheet: &Sheet| {
             let (filter, is_own) = sheet.filter()?;
             let (row, _) = filter.place(sheet)?;

@@ -1,7 +1,7 @@
 //! Sorting, filters, series, frozen and moved lines, as a person reaches them.
 
-use shared::document::engine::filter::FilterChange;
-use shared::document::sheet::{Axis, Condition};
+use rustidocs_calc::view::filter::FilterChange;
+use rustidocs_sheet::{Axis, Condition};
 
 use super::testing::{Fixture, area, at};
 use crate::sheet::grid::{GridEvent, LinesEvent, Part};

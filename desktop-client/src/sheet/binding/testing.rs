@@ -7,11 +7,11 @@ use std::rc::Rc;
 use bytes::Bytes;
 use gtk::prelude::*;
 use relm4::gtk;
+use rustidocs_calc::Calculator;
+use rustidocs_document::Kind;
+use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::{Change, Edit, EditError, InputContext, Locale, SheetDocument};
 use serde_json::Value;
-use shared::document::engine::Calculator;
-use shared::document::sheet::genesis::FIRST_SHEET;
-use shared::document::sheet::{Change, Edit, EditError, InputContext, Locale};
-use shared::document::{Kind, SheetDocument};
 use shared::testing::wait::TIMEOUT;
 
 use super::{Binding, BindingEvent, Parts};

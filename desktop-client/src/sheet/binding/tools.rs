@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::engine::Value;
-use shared::document::sheet::rules::Rule;
-use shared::document::sheet::{Action, StyleChange};
+use rustidocs_calc::Value;
+use rustidocs_sheet::rules::Rule;
+use rustidocs_sheet::{Action, StyleChange};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::tools::conditions::{self, Asked};

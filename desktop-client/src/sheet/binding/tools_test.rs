@@ -1,6 +1,6 @@
 //! The toolbar and merged cells.
 
-use shared::document::sheet::StyleChange;
+use rustidocs_sheet::StyleChange;
 
 use super::testing::{Fixture, area, at};
 use crate::sheet::grid::GridEvent;

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use shared::document::engine::choices::Fit;
-use shared::document::sheet::{CellKey, EditError, SheetId};
+use rustidocs_calc::view::choices::Fit;
+use rustidocs_sheet::{CellKey, EditError, SheetId};
 
 use super::away::{NOT_DONE, Places};
 use super::{Binding, BindingEvent};

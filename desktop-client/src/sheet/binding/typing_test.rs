@@ -1,7 +1,7 @@
 //! Edits of cells while somebody else changes the sheet.
 
 use relm4::gtk::prelude::*;
-use shared::document::sheet::{Area, Axis, Position};
+use rustidocs_sheet::{Area, Axis, Position};
 
 use super::NO_RIGHT;
 use super::testing::{Fixture, at};

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use gtk::glib;
 use relm4::gtk;
-use shared::document::engine::Values;
+use rustidocs_calc::Values;
+use rustidocs_document::people::presence::SheetCursor;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
-use shared::protocol::presence::SheetCursor;
 
 use super::away::{MOVED, Places};
 use super::{Binding, BindingEvent};

@@ -5,7 +5,7 @@ use std::ops::Range;
 use relm4::gtk;
 use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
-use shared::document::sheet::Area;
+use rustidocs_sheet::Area;
 
 use super::draw::{Colors, Frame, fill, letters};
 use super::model::BorderLine;

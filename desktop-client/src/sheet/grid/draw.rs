@@ -5,9 +5,9 @@ use std::ops::Range;
 use relm4::gtk;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, graphene};
-use shared::document::address::column_name;
-use shared::document::sheet;
-use shared::document::sheet::{Area, format};
+use rustidocs_sheet as sheet;
+use rustidocs_sheet::address::column_name;
+use rustidocs_sheet::{Area, format};
 
 use super::layouts::{Layouts, NATURAL, header};
 use super::marks::BUTTON;

@@ -1,6 +1,6 @@
 //! Hit test: finds the part of the grid at a pixel.
 
-use shared::document::sheet;
+use rustidocs_sheet as sheet;
 
 use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::selection::Position;

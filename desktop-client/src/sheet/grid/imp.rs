@@ -7,8 +7,8 @@ use relm4::gtk;
 use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
-use shared::document::sheet;
-use shared::document::sheet::Area;
+use rustidocs_sheet as sheet;
+use rustidocs_sheet::Area;
 
 use super::draw::Frame;
 use super::layouts::Layouts;

@@ -5,7 +5,7 @@ use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
-use shared::document::sheet::Axis;
+use rustidocs_sheet::Axis;
 
 use super::hit::{Part, part_at};
 use super::model::{Model, ROW_HEIGHT};

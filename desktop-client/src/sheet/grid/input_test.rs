@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use shared::document::sheet;
+use rustidocs_sheet as sheet;
 
 use super::super::model::HEADER_HEIGHT;
 use super::*;

@@ -7,10 +7,10 @@ use std::ops::RangeInclusive;
 use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
-use shared::document::sheet;
-use shared::document::sheet::Area;
-use shared::document::sheet::action::LineRange;
-use shared::document::sheet::outline::Group;
+use rustidocs_sheet as sheet;
+use rustidocs_sheet::Area;
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::outline::Group;
 
 use super::hit::{Part, part_at};
 use super::layouts::NATURAL;

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use relm4::gtk::gdk;
-use shared::document::engine::Look;
-pub use shared::document::engine::look::Number;
-pub use shared::document::sheet::style::{Align, BorderLine, VerticalAlign};
-use shared::document::sheet::style::{Border, Borders};
-use shared::document::sheet::{self, Locale, Merges};
+use rustidocs_calc::Look;
+pub use rustidocs_calc::view::look::Number;
+pub use rustidocs_sheet::style::{Align, BorderLine, VerticalAlign};
+use rustidocs_sheet::style::{Border, Borders};
+use rustidocs_sheet::{self as sheet, Locale, Merges};
 
 use super::marks::Marks;
 use crate::sheet::axis::Axis;

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use shared::document::sheet;
+use rustidocs_sheet as sheet;
 
 use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::axis::Axis;

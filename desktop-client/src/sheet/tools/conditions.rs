@@ -5,9 +5,9 @@ use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use shared::document::sheet::palette::{Shade, palette};
-use shared::document::sheet::rules::{StoredRule, Test};
-use shared::document::sheet::{Area, Position, Sheet};
+use rustidocs_sheet::palette::{Shade, palette};
+use rustidocs_sheet::rules::{StoredRule, Test};
+use rustidocs_sheet::{Area, Position, Sheet};
 
 use super::icons::swatch;
 use super::menus::color;

@@ -3,7 +3,7 @@
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::document::sheet::{Locale, format};
+use rustidocs_sheet::{Locale, format};
 
 use crate::ui::dialogs::confirm_on_return;
 use crate::ui::named::named;

@@ -3,10 +3,10 @@
 use relm4::gtk;
 use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
-use shared::document::sheet::format::choices::Choice;
-use shared::document::sheet::palette::{Shade, palette};
-use shared::document::sheet::style::{Align, Border, BorderLine, VerticalAlign};
-use shared::document::sheet::{Sides, StyleChange};
+use rustidocs_sheet::format::choices::Choice;
+use rustidocs_sheet::palette::{Shade, palette};
+use rustidocs_sheet::style::{Align, Border, BorderLine, VerticalAlign};
+use rustidocs_sheet::{Sides, StyleChange};
 
 use super::icons::{Icon, drawn, icon, paint, swatch};
 use super::{ToolEvent, Toolbar, toggle};

@@ -12,11 +12,11 @@ use std::rc::Rc;
 use relm4::gtk;
 use relm4::gtk::gdk::{self, Key, ModifierType};
 use relm4::gtk::prelude::*;
-use shared::document::engine::tools::Tools;
-use shared::document::sheet::action::FontStyle;
-use shared::document::sheet::format::choices::Choice;
-use shared::document::sheet::style::{Align, Border};
-use shared::document::sheet::{Locale, StyleChange};
+use rustidocs_calc::view::tools::Tools;
+use rustidocs_sheet::action::FontStyle;
+use rustidocs_sheet::format::choices::Choice;
+use rustidocs_sheet::style::{Align, Border};
+use rustidocs_sheet::{Locale, StyleChange};
 
 use crate::ui::named::{icon_button, menu_button, named};
 

@@ -7,9 +7,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::extract::ws::Message;
 use bytes::Bytes;
+use rustidocs_document::people::{Access, Role};
 use shared::limits::LONG_MESSAGE_BYTES_MIN;
 use shared::names::BadDocumentId;
-use shared::protocol::{self, Access, Role, StateVector};
+use shared::protocol::{self, StateVector};
 use shared::rt::time::{Duration, Instant, sleep};
 use tokio::sync::{mpsc, oneshot};
 

@@ -1,8 +1,8 @@
 //! Edits of the room's own clients: each is checked, applied and published, or its client is refused.
 
 use bytes::Bytes;
-use shared::document::update::Update;
-use shared::document::{Applied, BadUpdate};
+use rustidocs_document::update::Update;
+use rustidocs_document::{Applied, BadUpdate};
 use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
 use shared::rt::time::Instant;

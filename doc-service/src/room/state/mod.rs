@@ -20,8 +20,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shared::document::guard::Broken;
-use shared::document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
+use rustidocs_document::guard::Broken;
+use rustidocs_document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
 use shared::limits::ROOM_CLIENTS_MAX;
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};

@@ -1,6 +1,6 @@
 //! Tests the state machine of a room, without a socket or a cluster.
 
-use shared::document::{Kind, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Kind, READ_ONLY_CLIENT, text};
 use shared::limits::PENDING_UPDATES_MAX;
 use shared::rt::time::{Duration, timeout};
 use yrs::{Doc, Text, Transact, WriteTxn};
@@ -46,7 +46,7 @@ fn typed(doc: &Doc, letters: &str) -> Edit {
     let content = transaction.get_or_insert_text("content");
     content.push(&mut transaction, letters);
     let update = transaction.encode_update_v1();
-    let saves = shared::document::validate(&update).unwrap().state_vector();
+    let saves = rustidocs_document::validate(&update).unwrap().state_vector();
     Edit { update: update.into(), saves, weight_behind: 0 }
 }
 

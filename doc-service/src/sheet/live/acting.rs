@@ -1,7 +1,7 @@
 //! Actions of people on cells, lines and sheets.
 
-use shared::document::engine::choices::Fit;
-use shared::document::sheet::Action;
+use rustidocs_calc::view::choices::Fit;
+use rustidocs_sheet::Action;
 use shared::limits::LONG_MESSAGE_BYTES_MAX;
 
 use super::super::frame::Note;

@@ -1,6 +1,6 @@
 //! Makes the next message for a browser.
 
-use shared::document::sheet::{Position, Sheet};
+use rustidocs_sheet::{Position, Sheet};
 
 use super::super::frame::{
     CellNote, Content, Frame, NumberChoice, Progress, ShownCell, ShownName, ShownPerson, ShownRule, Sizes,

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use shared::document::address::column_name;
-use shared::document::engine::Values;
-use shared::document::engine::filter::{FilterChange, Refiltered, read_limit};
-use shared::document::engine::region::Region;
-use shared::document::engine::sort::SortKey;
-use shared::document::sheet::action::{Action, LineRange};
-use shared::document::sheet::{
+use rustidocs_calc::Values;
+use rustidocs_calc::view::filter::{FilterChange, Refiltered, read_limit};
+use rustidocs_calc::view::region::Region;
+use rustidocs_calc::view::sort::SortKey;
+use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_sheet::address::column_name;
+use rustidocs_sheet::{
     Area, Axis, Condition, EditError, InputContext, OwnFilter, OwnFilters, Position, Selection, Sheet,
 };
 use shared::limits::{

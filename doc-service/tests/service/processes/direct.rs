@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use rustidocs_document::TextDocument;
 use shared::client::Client;
 use shared::client::document::{CatchUp, DocumentClient};
 use shared::client::subscription::Event;
-use shared::document::TextDocument;
 use shared::protocol::Message;
 use shared::rt::rng::Rng;
 use shared::rt::time::{self, Instant, now_ms, timeout};

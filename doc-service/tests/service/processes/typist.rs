@@ -8,15 +8,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::thread;
 
-use shared::document::TextDocument;
+use rustidocs_document::TextDocument;
 use shared::protocol::Message;
 use shared::rt::rng::Rng;
 use shared::rt::time::{Duration, Instant, now_ms};
 use shared::testing::wait;
 
-use crate::support::blocking::{Gone, Socket};
-
 use super::oracle::{BETWEEN_WORDS, Oracle, place};
+use crate::support::blocking::{Gone, Socket};
 
 /// Time for which a typist listens before the next word may be due.
 const LISTEN: Duration = Duration::from_millis(5);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use futures_util::{SinkExt, StreamExt};
+use rustidocs_sheet::Position;
 use serde_json::{Map, Value, json};
-use shared::document::sheet::Position;
 use shared::rt::net::TcpStream;
 use shared::rt::time::{Duration, timeout};
 use tokio_tungstenite::tungstenite::Message as Frame;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures_util::{SinkExt, StreamExt};
-use shared::document::validate;
+use rustidocs_document::validate;
 use shared::protocol::{Message, StateVector};
 use shared::rt::net::TcpStream;
 use shared::rt::time::{Duration, Instant, sleep_until, timeout, timeout_at};

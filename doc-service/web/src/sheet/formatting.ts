@@ -1,6 +1,6 @@
 // The look of cells: messages about it, and the colours to choose from.
 
-import table from '../../../../shared/src/document/sheet/palette.tsv'
+import table from '../../../../shared/sheet/src/palette.tsv'
 import { h } from '../ui/dom'
 
 export type Align = 'left' | 'center' | 'right'
@@ -14,7 +14,7 @@ export interface Border { k: LineKind, c?: string }
 /** The lines at the top, right, bottom and left of a cell. */
 export type Borders = Partial<Record<'t' | 'r' | 'b' | 'l', Border>>
 
-/** A change of the look of cells: see `StyleChange` in `shared/src/document/sheet/edit/formatting.rs`. */
+/** A change of the look of cells: see `StyleChange` in `shared/sheet/src/edit/formatting.rs`. */
 export type StyleChange =
   | { color: string | null } | { fill: string | null }
   | { align: Align | null } | { vertical: Vertical | null }

@@ -1,6 +1,6 @@
 // The functions that are offered while people type a formula. The table belongs to the code of the formulas.
 
-import table from '../../../../shared/src/document/formula/functions.tsv'
+import table from '../../../../shared/sheet/src/formula/functions.tsv'
 import { locale } from '../words'
 
 /** A function, in the language of the page. */

@@ -8,7 +8,7 @@ const [CONTENT, META] = ['content', 'meta']
 
 /**
  * Returns true if the letters of a document are not, or not only, in `content`: the same rule as in the
- * window (`shared/src/document/text/contents/mod.rs`, `is_plain_text`).
+ * window (`shared/document/src/text/contents/mod.rs`, `is_plain_text`).
  */
 export function isForeign (doc: Y.Doc): boolean {
   const roots = [...doc.share].filter(([name, root]) => name !== META && !isEmpty(root))

@@ -1,5 +1,5 @@
 // The banner about data beside the letters of a text, with a button that removes it. The service decides what
-// that data is (`shared/src/document/other_roots.rs`).
+// that data is (`shared/document/src/other_roots.rs`).
 
 import * as Y from 'yjs'
 import { inPath } from '../address'

@@ -339,7 +339,7 @@ export const en = {
     separators: { comma: 'Comma', semicolon: 'Semicolon', tab: 'Tab' },
     decimal: 'Decimal sign',
     decimals: { point: 'Point: 1.5', comma: 'Comma: 1,5' },
-    /** By the codes of `shared/src/document/file/losses.rs`. */
+    /** By the codes of `shared/files/src/losses.rs`. */
     parts: {
       charts: (count: number) => counted(count, 'chart', 'charts'),
       pictures: (count: number) => counted(count, 'picture', 'pictures'),
@@ -389,7 +389,7 @@ export const en = {
     described: (title: string, kind: string, series: number) =>
       ['Chart', title, kind, counted(series, 'series', 'series')].filter(Boolean).join(', '),
     keys: 'Arrow keys move it, with Shift they resize it. Enter changes it, Delete deletes it, Escape goes back to the cells.',
-    /** By the codes of `shared/src/document/engine/chart/plot.rs`. */
+    /** By the codes of `shared/calc/src/view/chart/plot.rs`. */
     problems: {
       deleted: 'The cells of this chart were deleted. Choose others.',
       no_numbers: 'There are no numbers in these cells.',

@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use doc_service::save::load;
+use rustidocs_document::{Kind, text};
 use shared::client::document::DocumentClient;
 use shared::client::{Client, Command};
-use shared::document::{Kind, text};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 use turmoil::net::TcpStream;

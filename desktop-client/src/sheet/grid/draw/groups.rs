@@ -1,9 +1,9 @@
 //! Groups of rows and columns in the headers: brackets, and buttons that collapse and expand.
 
 use relm4::gtk;
-use shared::document::sheet::Axis;
-use shared::document::sheet::action::LineRange;
-use shared::document::sheet::outline::Group;
+use rustidocs_sheet::Axis;
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::outline::Group;
 
 use super::super::marks::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};

@@ -5,7 +5,7 @@ use std::ops::Range;
 use relm4::gtk;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{graphene, gsk, pango};
-use shared::document::sheet;
+use rustidocs_sheet as sheet;
 
 use super::{Colors, Frame, HEADER_HEIGHT, fill, mixed, outline, rectangle, with_alpha};
 use crate::sheet::colors;

@@ -1,0 +1,108 @@
+//! Measures what people do with a large sheet: 50,000 rows are pasted, taken back, done again, and opened by
+//! a second person. Prints processor time and memory of each step.
+//!
+//! ```text
+//! cargo run --release -p rustidocs-calc --example large_sheet
+//! ```
+
+// A measurement that cannot go on ends with a message.
+#![allow(clippy::expect_used, clippy::unwrap_used)]
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use rustidocs_calc::Calculator;
+use rustidocs_sheet::{Area, Position, SheetDocument};
+
+fn main() {
+    let number = |at, usual| std::env::args().nth(at).map_or(usual, |text| text.parse().expect("a number"));
+    let (rows, cols): (usize, usize) = (number(1, 50_000), number(2, 4));
+    let chain = number(3, 100_000);
+
+    let mut text = String::new();
+    for row in 0..rows {
+        for col in 0..cols {
+            let end = if col + 1 == cols { '\n' } else { '\t' };
+            let _ = match col % 4 {
+                0 => write!(text, "{row}{end}"),
+                1 => write!(text, "Item {row}{end}"),
+                2 => write!(text, "{}.5{end}", row * 3),
+                _ => write!(text, "{}{end}", row % 7),
+            };
+        }
+    }
+    let mut ana = SheetDocument::new(7).expect("a sheet");
+    let sheet = ana.workbook().sheets()[0].id().clone();
+    let first = Area::cell(Position::default());
+    let mut calculator = Calculator::spawn_with(None, || {}).expect("a calculator");
+    calculator.load(ana.workbook());
+
+    let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("a paste"));
+    step("calculator", || calculator.follow(ana.workbook(), &pasted.changes));
+    let bytes: usize = pasted.updates.iter().map(Vec::len).sum();
+    println!("{:>14} {bytes} bytes in {} updates", "", pasted.updates.len());
+    let mut ben = SheetDocument::new(8).expect("a sheet");
+    let updates: Vec<&[u8]> = pasted.updates.iter().map(|update| &update[..]).collect();
+    step("receive", || ben.apply(&updates));
+    let snapshot = step("snapshot", || ana.document().snapshot().expect("a snapshot"));
+    let loaded = step("load", || SheetDocument::load(9, &snapshot).expect("a document"));
+    step("used", || loaded.workbook().sheets()[0].used());
+    step("undo", || ana.undo().expect("an undo"));
+    step("redo", || ana.redo().expect("a redo"));
+    step("close", || drop((loaded, ben, ana)));
+
+    let mut ana = SheetDocument::new(7).expect("a sheet");
+    let formulas: Vec<(Position, String)> = (0..chain)
+        .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))
+        .collect();
+    let formulas: Vec<(Position, &str)> = formulas.iter().map(|(at, text)| (*at, &text[..])).collect();
+    let typed = step("chain", || ana.type_all(&sheet, &formulas).expect("formulas"));
+    let computed = |calculator: &Calculator| {
+        let _ = calculator.wait(Duration::from_secs(60)).expect("values");
+    };
+    step("first values", || {
+        calculator.follow(ana.workbook(), &typed.changes);
+        computed(&calculator);
+    });
+    let in_chain = |dependents: usize| Position { row: chain.saturating_sub(dependents + 1), col: 0 };
+    let beside = Position { row: 4, col: 2 };
+    for (name, at) in [
+        ("beside it", beside),
+        ("10 depend", in_chain(10)),
+        ("1,000 depend", in_chain(1_000)),
+        ("5,000 depend", in_chain(5_000)),
+        ("all depend", in_chain(chain)),
+    ] {
+        let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
+        let edit = ana.type_into(&sheet, at, &text).expect("an edit");
+        step(name, || {
+            calculator.follow(ana.workbook(), &edit.changes);
+            computed(&calculator);
+        });
+    }
+}
+
+/// Does a step, and prints its time, the processor time of this program meanwhile, and the memory after it.
+fn step<T>(name: &str, work: impl FnOnce() -> T) -> T {
+    let (start, processor) = (std::time::Instant::now(), processor_ms());
+    let result = work();
+    let (time, processor) = (start.elapsed().as_secs_f64() * 1e3, processor_ms() - processor);
+    println!("{name:>14} {time:>8.1} ms, processor {processor:>6} ms, memory {:>5} MB", memory_mb());
+    result
+}
+
+/// Processor time of all threads of this program so far.
+fn processor_ms() -> u64 {
+    let threads = std::fs::read_dir("/proc/self/task").expect("threads");
+    let of_thread = |folder: std::path::PathBuf| {
+        let text = std::fs::read_to_string(folder.join("schedstat")).ok()?;
+        text.split(' ').next()?.parse::<u64>().ok()
+    };
+    threads.filter_map(|thread| of_thread(thread.ok()?.path())).sum::<u64>() / 1_000_000
+}
+
+fn memory_mb() -> u64 {
+    let text = std::fs::read_to_string("/proc/self/statm").expect("memory");
+    let pages: u64 = text.split(' ').nth(1).and_then(|pages| pages.parse().ok()).expect("pages");
+    pages * 4 / 1024
+}

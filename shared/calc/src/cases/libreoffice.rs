@@ -1,0 +1,144 @@
+//! Compares random formulas with LibreOffice. A different value that is no error is a fault of ours.
+//!
+//! One start of `soffice` computes all formulas of a run: it converts a flat document to CSV. Add a formula
+//! that failed to `found.tsv`, together with its value.
+
+use std::fmt::Write as _;
+
+use rustidocs_sheet::{InputContext, Typed};
+use shared::rt::rng::{Rng, random_u64};
+use shared::testing::{TempFolder, office};
+
+use super::everyday::Everyday;
+use super::{DATA, read, same, values};
+use crate::value::Value;
+
+const FORMULAS: usize = 600;
+
+/// First row with a formula in LibreOffice's sheet. The formulas are beside the data, one below the other.
+const FIRST_ROW: usize = 101;
+
+#[test]
+fn everyday_formulas_have_the_values_of_libreoffice() {
+    let seed = random_u64();
+    println!("seed {seed}");
+    let mut everyday = Everyday { rng: Rng::from_seed(seed) };
+    let mut formulas: Vec<String> = (0..FORMULAS).map(|_| everyday.formula()).collect();
+    formulas.sort();
+    formulas.dedup();
+    let theirs = of_libreoffice(&formulas);
+    let ours = values(&formulas);
+    let differs = |(formula, theirs): &(&String, Value)| match ours.get(*formula) {
+        None | Some(Value::Error(_)) => None,
+        // In an array, LibreOffice shows TRUE as 1.
+        Some(Value::Bool(ours)) if *theirs == Value::Number(f64::from(u8::from(*ours))) => None,
+        Some(ours) if same(ours, theirs) => None,
+        Some(Value::Text(ours)) if matches!(theirs, Value::Text(theirs) if reads_alike(ours, theirs)) => None,
+        Some(ours) => Some(format!("{formula}: {ours:?}, LibreOffice has {theirs:?}")),
+    };
+    let pairs: Vec<(&String, Value)> = formulas.iter().zip(theirs).collect();
+    let different: Vec<String> = pairs.iter().filter_map(differs).collect();
+    assert!(different.is_empty(), "seed {seed}: {} differ:\n{}", different.len(), different.join("\n"));
+    let refused = ours.values().filter(|value| matches!(value, Value::Error(_))).count();
+    assert!(refused * 3 < formulas.len(), "seed {seed}: {refused} of {} are errors", formulas.len());
+}
+
+/// Returns true if two texts differ only in the last of a number's 15 digits. LibreOffice sometimes writes
+/// one digit less.
+fn reads_alike(ours: &str, theirs: &str) -> bool {
+    let is_digit = |c: char| c.is_ascii_digit() || c == '.';
+    let (ours_rest, theirs_rest) = (ours.trim_end_matches(is_digit), theirs.trim_end_matches(is_digit));
+    let (ours, theirs) = (&ours[ours_rest.len()..], &theirs[theirs_rest.len()..]);
+    ours_rest == theirs_rest
+        && ours.len().min(theirs.len()) >= 14
+        && ours.len().abs_diff(theirs.len()) <= 1
+        && ours[..13] == theirs[..13]
+}
+
+/// Returns LibreOffice's value of each formula. Each is an array formula, as in modern spreadsheets.
+fn of_libreoffice(formulas: &[String]) -> Vec<Value> {
+    let folder = TempFolder::new("libreoffice");
+    let path = folder.path();
+    shared::rt::fs::write(path.join("formulas.fods"), flat_document(formulas)).unwrap();
+    // Quoted texts, values as shown, and only the first sheet.
+    let filter = "csv:Text - txt - csv (StarCalc):44,34,76,1,,0,true,true,false";
+    office::convert(filter, &[&path.join("formulas.fods")], path);
+    let csv = shared::rt::fs::read(path.join("formulas.csv")).unwrap();
+    let rows =
+        csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(&csv[..]).into_records();
+    let values: Vec<Value> =
+        rows.skip(FIRST_ROW - 1).map(|row| read(row.unwrap().get(21).unwrap())).collect();
+    assert_eq!(values.len(), formulas.len(), "a value for each formula");
+    values
+}
+
+/// Makes an OpenDocument sheet with the data, and the formulas in Excel's syntax.
+fn flat_document(formulas: &[String]) -> String {
+    let mut document = HEAD.to_owned();
+    let columns = DATA.iter().map(|(col, _)| col + 1).max().unwrap();
+    let rows = DATA.iter().map(|(_, cells)| cells.len()).max().unwrap();
+    for row in 0..rows {
+        document.push_str("<table:table-row>");
+        for col in 0..columns {
+            let cells = DATA.iter().find(|(of, _)| *of == col).map_or(&[][..], |(_, cells)| cells);
+            document.push_str(&cell(cells.get(row).copied().unwrap_or_default()));
+        }
+        document.push_str("</table:table-row>");
+    }
+    let gap = FIRST_ROW - 1 - rows;
+    write!(
+        document,
+        "<table:table-row table:number-rows-repeated=\"{gap}\"><table:table-cell/></table:table-row>"
+    )
+    .unwrap();
+    for (place, formula) in formulas.iter().enumerate() {
+        let at = format!("U{}", FIRST_ROW + place);
+        // Texts in quotes, and numbers with all their digits.
+        let shown = format!(
+            "IF(ISERROR({at}),\"#ERROR!\",IF(ISTEXT({at}),\"\"\"\"&{at}&\"\"\"\",TEXT({at},\"0.00000000000000E+00\")))"
+        );
+        write!(
+            document,
+            "<table:table-row><table:table-cell table:number-columns-repeated=\"20\"/>\
+             <table:table-cell table:formula=\"msoxl:={}\" table:number-matrix-columns-spanned=\"1\" \
+             table:number-matrix-rows-spanned=\"1\"/><table:table-cell table:formula=\"msoxl:={}\"/></table:table-row>",
+            escaped(&newer_names(&formula[1..])),
+            escaped(&shown)
+        )
+        .unwrap();
+    }
+    document.push_str("</table:table></office:spreadsheet></office:body></office:document>");
+    document
+}
+
+fn cell(typed: &str) -> String {
+    match Typed::parse(typed, &InputContext::default()) {
+        Typed::Number(number, _) => {
+            format!("<table:table-cell office:value-type=\"float\" office:value=\"{number}\"/>")
+        }
+        Typed::Bool(value) => {
+            format!("<table:table-cell office:value-type=\"boolean\" office:boolean-value=\"{value}\"/>")
+        }
+        Typed::Text(text) => {
+            format!(
+                "<table:table-cell office:value-type=\"string\" office:string-value=\"{}\"/>",
+                escaped(&text)
+            )
+        }
+        _ => "<table:table-cell/>".to_owned(),
+    }
+}
+
+/// Adds the prefix with which Excel's files mark functions that are newer than 2007.
+fn newer_names(formula: &str) -> String {
+    ["MAXIFS(", "MINIFS(", "TEXTJOIN("]
+        .iter()
+        .fold(formula.to_owned(), |formula, name| formula.replace(name, &format!("_xlfn.{name}")))
+}
+
+fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}
+
+const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
+<office:document xmlns:office="urn:oasis:names:tc:opendocument:xmlns:office:1.0" xmlns:table="urn:oasis:names:tc:opendocument:xmlns:table:1.0" xmlns:msoxl="http://schemas.microsoft.com/office/excel/formula" office:version="1.2" office:mimetype="application/vnd.oasis.opendocument.spreadsheet"><office:body><office:spreadsheet><table:calculation-settings table:case-sensitive="false" table:automatic-find-labels="false" table:use-regular-expressions="false" table:use-wildcards="true"><table:null-date table:date-value="1899-12-30"/></table:calculation-settings><table:table table:name="Sheet1">"#;

@@ -1,0 +1,257 @@
+//! Runs the engine in a separate process, with limited memory and time.
+//!
+//! A formula is a small program, and everybody who may edit a sheet can write one. `=A1&A1` over a chain of
+//! 60 cells asks for 2⁶⁰ characters. A range times its own transposed form can ask for 4 × 10¹⁰ numbers, and
+//! a LAMBDA that calls itself for the whole stack.
+//!
+//! No engine reports this beforehand, and none can be interrupted. A process that runs out of memory or stack
+//! ends. Therefore the engine gets its own process: the same program, started with [`FLAG`]. It ends itself
+//! if it needs too much, or if its parent is gone.
+
+use std::io::{Error, ErrorKind, Read, Result, Write};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdin, ChildStdout, Command, ExitCode, Stdio};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::process::{Resource, Rlimit, setrlimit};
+use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
+
+use super::computer::{Batch, Computer, Outcome};
+use super::{STACK_BYTES, wire};
+
+/// Argument that starts a program as a calculator. Two limits follow: bytes of memory, and seconds for each
+/// calculation.
+pub const FLAG: &str = "--calculator";
+
+/// Exit code after a calculation that took too long or returned too much.
+const EXIT_LIMIT: u8 = 3;
+
+/// Maximum length of a message in either direction, bytes. It must fit a whole document with its formulas.
+const FRAME_BYTES_MAX: u32 = 1 << 30;
+
+const _: () = assert!(CALCULATED_CELLS_MAX * 24 < FRAME_BYTES_MAX as usize);
+
+/// This program, if its main function supports starting it as a calculator.
+static PROGRAM: OnceLock<Program> = OnceLock::new();
+
+/// Work of a separate process: makes what answers the requests, one after the other. The process ends when
+/// there is no answer.
+pub type Work = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
+
+/// A program that can run as a calculator, and its limits.
+#[derive(Debug, Clone)]
+pub struct Program {
+    /// Path of the program.
+    pub path: PathBuf,
+    /// Maximum address space, bytes. It includes [`STACK_BYTES`] and the program itself.
+    pub memory_bytes: u64,
+    /// Maximum time for one calculation, seconds.
+    pub seconds: u64,
+}
+
+impl Program {
+    /// Makes a program with the default limits.
+    pub fn new(path: PathBuf) -> Program {
+        Program { path, memory_bytes: CALCULATION_MEMORY_BYTES_MAX, seconds: CALCULATION_SECONDS_MAX }
+    }
+
+    /// Returns this program, if it has called [`serve_if_asked`].
+    pub fn own() -> Option<Program> {
+        PROGRAM.get().cloned()
+    }
+}
+
+/// Runs this process as a calculator if it was started as one, and returns its exit code. A program that
+/// shows sheets must call this first in its main function. A program that does not call it, such as a test or
+/// a benchmark, computes on its own thread without limits.
+pub fn serve_if_asked() -> Option<ExitCode> {
+    // This path is used instead of the program's name, because the file may be replaced by an update while
+    // the program runs.
+    let _ = PROGRAM.set(Program::new("/proc/self/exe".into()));
+    serve_as(FLAG, || {
+        let mut computer = Computer::default();
+        Box::new(move |bytes| {
+            let batch = wire::decode_batch(&bytes).ok()?;
+            drop(bytes);
+            Some(wire::encode_values(&computer.compute(batch).ok()?))
+        })
+    })
+}
+
+/// Does this work in this process if it was started with `flag`, and returns its exit code.
+pub fn serve_as(flag: &str, work: Work) -> Option<ExitCode> {
+    let mut args = std::env::args().skip(1);
+    if args.next().as_deref() != Some(flag) {
+        return None;
+    }
+    let mut number = || args.next().and_then(|arg| arg.parse().ok());
+    let (Some(memory_bytes), Some(seconds)) = (number(), number()) else { return Some(ExitCode::FAILURE) };
+    Some(serve(work, memory_bytes, Duration::from_secs(seconds)).unwrap_or(ExitCode::FAILURE))
+}
+
+/// Reads requests and writes answers until the input ends.
+fn serve(work: Work, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
+    let limit = |bytes| Rlimit { current: Some(bytes), maximum: Some(bytes) };
+    setrlimit(Resource::As, limit(memory_bytes))?;
+    setrlimit(Resource::Core, limit(0))?;
+    let (to_engine, batches) = sync_channel::<Vec<u8>>(0);
+    let (to_main, values) = sync_channel::<Vec<u8>>(0);
+    let engine = std::thread::Builder::new().name("engine".to_owned()).stack_size(STACK_BYTES);
+    engine.spawn(move || answer_all(work, &batches, &to_main))?;
+    let (to_us, asked) = sync_channel::<Vec<u8>>(0);
+    std::thread::Builder::new().name("input".to_owned()).spawn(move || read_all(&to_us))?;
+    while let Ok(batch) = asked.recv() {
+        if to_engine.send(batch).is_err() {
+            return Ok(ExitCode::from(EXIT_LIMIT));
+        }
+        match values.recv_timeout(at_most) {
+            Ok(values) => write_frame(&mut std::io::stdout(), &values)?,
+            Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
+                return Ok(ExitCode::from(EXIT_LIMIT));
+            }
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Runs the thread that works. It ends if the work fails or panics.
+fn answer_all(work: Work, requests: &Receiver<Vec<u8>>, to_main: &SyncSender<Vec<u8>>) {
+    let mut answer = work();
+    while let Ok(request) = requests.recv() {
+        let Some(answer) = answer(request) else { return };
+        if to_main.send(answer).is_err() {
+            return;
+        }
+    }
+}
+
+/// Reads batches. At the end of the input nobody needs the result, so the process exits at once, even during
+/// a calculation.
+fn read_all(to_main: &SyncSender<Vec<u8>>) {
+    let mut input = std::io::stdin().lock();
+    while let Ok(frame) = read_frame(&mut input) {
+        if to_main.send(frame).is_err() {
+            break;
+        }
+    }
+    std::process::exit(0);
+}
+
+/// A running engine process.
+pub struct EngineProcess {
+    input: ChildStdin,
+    output: ChildStdout,
+    handle: ProcessHandle,
+}
+
+/// Handle that ends the process from another thread.
+#[derive(Clone, Default)]
+pub struct ProcessHandle(Arc<Mutex<Held>>);
+
+#[derive(Default)]
+struct Held {
+    child: Option<Child>,
+    /// True if no more values are needed. A process that is just starting then ends too.
+    over: bool,
+}
+
+impl EngineProcess {
+    /// Starts the process.
+    pub fn start(program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
+        EngineProcess::start_as(FLAG, program, handle)
+    }
+
+    /// Starts the process for the work that belongs to this flag, see [`serve_as`].
+    pub fn start_as(flag: &str, program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
+        let mut command = Command::new(&program.path);
+        command.arg(flag).arg(program.memory_bytes.to_string()).arg(program.seconds.to_string());
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut child = command.spawn()?;
+        let pipes = child.stdin.take().zip(child.stdout.take());
+        let mut held = handle.0.lock();
+        if held.over {
+            let _ = child.kill();
+        }
+        held.child = Some(child);
+        drop(held);
+        let (input, output) = pipes.ok_or(ErrorKind::BrokenPipe)?;
+        Ok(EngineProcess { input, output, handle: handle.clone() })
+    }
+
+    /// Sends a batch and waits for the values. The process limits its own time. An error means that it is
+    /// gone.
+    pub fn compute(&mut self, batch: &Batch) -> Result<Outcome> {
+        let values = self.ask(&wire::encode_batch(batch))?;
+        wire::decode_values(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
+    }
+
+    /// Sends a request and waits for the answer. An error means that the process is gone.
+    pub fn ask(&mut self, request: &[u8]) -> Result<Vec<u8>> {
+        write_frame(&mut self.input, request)?;
+        read_frame(&mut self.output)
+    }
+}
+
+impl Drop for EngineProcess {
+    fn drop(&mut self) {
+        if let Some(mut child) = self.handle.0.lock().child.take() {
+            let _ = child.kill();
+            let ended = child.wait();
+            tracing::debug!(?ended, "a calculator's process has ended");
+        }
+    }
+}
+
+impl ProcessHandle {
+    /// Ends the process, and all that are started later with this handle. A thread that waits for values gets
+    /// an error.
+    pub fn end(&self) {
+        let mut held = self.0.lock();
+        held.over = true;
+        if let Some(child) = &mut held.child {
+            let _ = child.kill();
+        }
+    }
+}
+
+fn write_frame(out: &mut impl Write, bytes: &[u8]) -> Result<()> {
+    let len = u32::try_from(bytes.len()).ok().filter(|len| *len <= FRAME_BYTES_MAX);
+    out.write_all(&len.ok_or(ErrorKind::FileTooLarge)?.to_le_bytes())?;
+    out.write_all(bytes)?;
+    out.flush()
+}
+
+fn read_frame(input: &mut impl Read) -> Result<Vec<u8>> {
+    let mut len = [0; 4];
+    input.read_exact(&mut len)?;
+    let len = u32::from_le_bytes(len);
+    if len > FRAME_BYTES_MAX {
+        return Err(ErrorKind::FileTooLarge.into());
+    }
+    let mut bytes = Vec::new();
+    input.take(u64::from(len)).read_to_end(&mut bytes)?;
+    if bytes.len() < len as usize { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(bytes) }
+}
+
+#[cfg(test)]
+mod tests {
+    use shared::testing::{binary, wait};
+
+    use super::*;
+
+    #[test]
+    fn a_process_that_is_started_when_nobody_wants_values_any_more_ends() {
+        let handle = ProcessHandle::default();
+        handle.end();
+        let started = EngineProcess::start(&Program::new(binary::ours(binary::SERVER)), &handle).unwrap();
+        // Its input is still open, so nothing else ends it.
+        wait::until("it has ended", || {
+            let mut held = handle.0.lock();
+            held.child.as_mut().is_some_and(|child| matches!(child.try_wait(), Ok(Some(_))))
+        });
+        drop(started);
+    }
+}

@@ -1,0 +1,89 @@
+//! Brackets that the engine loses. It stores equal formulas once, and compares them as texts in which
+//! `(A1&B1)+1` and `A1&B1+1` are the same. The second one in a sheet would get the value of the first. Such a
+//! group is therefore written as `IF(TRUE,…)`.
+
+use ironcalc_base::expressions::parser::Node;
+use ironcalc_base::expressions::parser::stringify::to_english_string;
+use ironcalc_base::expressions::token::OpUnary;
+use ironcalc_base::expressions::types::CellReferenceRC;
+
+use super::Rewriter;
+use super::children::each_child;
+
+/// Returns true if a formula has groups whose brackets the engine may lose.
+pub(crate) fn has_groups(formula: &str) -> bool {
+    // For each open bracket: true if it is a group, and true if it has an operator that binds less than the
+    // operators around the group.
+    let mut open: Vec<(bool, bool)> = Vec::new();
+    let (mut quote, mut before, mut closed) = (None, ' ', false);
+    for c in formula.chars() {
+        if let Some(end) = quote {
+            quote = (c != end).then_some(end);
+            continue;
+        }
+        match c {
+            ' ' => continue,
+            '"' | '\'' => quote = Some(c),
+            '(' => open.push((!(before.is_alphanumeric() || matches!(before, '_' | '.' | ')')), false)),
+            ')' => {
+                let (group, loose) = open.pop().unwrap_or_default();
+                if group && loose {
+                    return true;
+                }
+                closed = group;
+            }
+            '%' if closed && before == ')' => return true,
+            '&' | '=' | '<' | '>' => open.last_mut().into_iter().for_each(|(_, loose)| *loose = true),
+            _ => {}
+        }
+        before = c;
+    }
+    false
+}
+
+impl Rewriter {
+    /// Returns the formula in a form in which no brackets can be lost.
+    pub(crate) fn with_groups_kept(&mut self, formula: &str, cell: &CellReferenceRC) -> Option<String> {
+        let mut node = self.parser.parse(&format!("({formula})"), cell);
+        if matches!(node, Node::ParseErrorKind { .. }) {
+            return None;
+        }
+        self.keep_groups(&mut node);
+        Some(to_english_string(&node, cell))
+    }
+
+    pub(super) fn keep_groups(&mut self, node: &mut Node) {
+        each_child(node, &mut |child| self.keep_groups(child));
+        let joined = |node: &Node| matches!(node, Node::OpConcatenateKind { .. });
+        let compared = |node: &Node| matches!(node, Node::CompareKind { .. });
+        match node {
+            Node::OpSumKind { left, right, .. } | Node::OpProductKind { left, right, .. } => {
+                self.keep_group(left, joined);
+                self.keep_group(right, joined);
+            }
+            Node::OpConcatenateKind { left, right } => {
+                self.keep_group(left, compared);
+                self.keep_group(right, compared);
+            }
+            Node::CompareKind { right, .. } => self.keep_group(right, compared),
+            Node::UnaryKind { kind: OpUnary::Percentage, right } => self.keep_group(right, |node| {
+                matches!(
+                    node,
+                    Node::OpSumKind { .. }
+                        | Node::OpProductKind { .. }
+                        | Node::OpPowerKind { .. }
+                        | Node::OpConcatenateKind { .. }
+                        | Node::CompareKind { .. }
+                )
+            }),
+            _ => {}
+        }
+    }
+
+    fn keep_group(&mut self, node: &mut Node, is_lost: impl Fn(&Node) -> bool) {
+        if is_lost(node) {
+            let group = std::mem::replace(node, Node::EmptyArgKind);
+            *node = self.fill("IF(TRUE,_a)", &[group]);
+        }
+    }
+}

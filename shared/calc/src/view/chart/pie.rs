@@ -1,0 +1,48 @@
+//! Pie charts.
+
+use plotters::prelude::{Pie, RGBColor};
+use rustidocs_sheet::format;
+use shared::limits::CHART_SERIES_MAX;
+
+use super::legend;
+use super::picture::{Frame, Outcome, Sketch, UNITS, units};
+use super::plot::{Plot, Unfit};
+use super::theme::Theme;
+
+/// Draws the first series as a circle, and its names beside it.
+pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame) -> Outcome {
+    let values = plot.series.first().map(|series| &series.values[..]).unwrap_or_default();
+    if values.iter().flatten().any(|value| *value < 0.0) {
+        return Err(Unfit::Negative.into());
+    }
+    let largest = values.iter().flatten().copied().fold(0.0, f64::max);
+    if largest <= 0.0 {
+        return Err(Unfit::NoNumbers.into());
+    }
+    // Shares of the largest value have a finite sum.
+    let slices =
+        values.iter().zip(&plot.points).filter_map(|(value, name)| Some(((*value)? / largest, name)));
+    let slices: Vec<(f64, &String)> = slices.filter(|(share, _)| *share > 0.0).collect();
+    if slices.len() > CHART_SERIES_MAX {
+        return Err(Unfit::TooManySeries.into());
+    }
+    let sum: f64 = slices.iter().map(|(share, _)| share).sum();
+    let (shares, colors): (Vec<f64>, Vec<RGBColor>) =
+        slices.iter().enumerate().map(|(place, (share, _))| (share / sum, theme.color(place))).unzip();
+
+    let side = frame.height.min(frame.width * 0.55);
+    let (radius, middle) = (side / 2.0 - 2.0, frame.y + frame.height / 2.0);
+    let center = (units(frame.x + side / 2.0), units(middle));
+    let (radius, none) = (radius * UNITS, vec![""; shares.len()]);
+    let mut circle = Pie::new(&center, &radius, &shares, &colors, &none);
+    circle.start_angle(-90.0);
+    sketch.draw(&circle)?;
+
+    let percent = |share: f64| format::show(share, Some("0.0%"), &plot.locale);
+    let names = slices.iter().zip(&shares).zip(&colors);
+    let names = names.map(|(((_, name), share), color)| (*color, format!("{} {name}", percent(*share))));
+    let x = frame.x + side + 24.0;
+    let room = Frame { x, width: frame.x + frame.width - x, ..frame };
+    legend::draw(sketch, theme, &names.collect::<Vec<_>>(), room, true)?;
+    Ok(())
+}

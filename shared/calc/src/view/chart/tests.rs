@@ -1,0 +1,157 @@
+//! Pictures of charts: right, or a sentence.
+
+use proptest::prelude::*;
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::{
+    Action, Area, Axis, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
+};
+
+use super::plot::Series;
+use super::scale::Scale;
+use super::{Plot, Unfit};
+use crate::Values;
+
+/// A sheet with a chart of all its cells. `|` separates cells.
+fn charted(rows: &[&str]) -> SheetDocument {
+    let mut document = SheetDocument::new(7).unwrap();
+    let cells = rows.iter().enumerate().flat_map(|(row, texts)| {
+        texts.split('|').enumerate().map(move |(col, text)| (Position { row, col }, text))
+    });
+    document.type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
+    let first = Position::default();
+    let all = Area::between(first, Position { row: rows.len() - 1, col: rows[0].matches('|').count() });
+    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(all))).unwrap();
+    document
+}
+
+fn change(document: &mut SheetDocument, change: ChartChange) {
+    let id = document.workbook().sheet(FIRST_SHEET).unwrap().charts().next().unwrap().0.to_owned();
+    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+}
+
+fn plot(document: &SheetDocument) -> Result<Plot, Unfit> {
+    let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+    Values::default().plot(sheet, sheet.charts().next().unwrap().1)
+}
+
+fn of_kind(kind: ChartKind) -> ChartChange {
+    ChartChange { kind: Some(kind), ..ChartChange::default() }
+}
+
+#[test]
+fn only_numbers_of_shown_cells_are_drawn() {
+    let mut document =
+        charted(&["Item|Price|Note|Cost", "Tea|3|x|1", "Milk|none|y|2", "Salt||z|4", "Oil|7|x|8"]);
+    let hidden = LineRange { axis: Axis::Row, at: 4, count: 1 };
+    document.act(FIRST_SHEET, &Action::Hide(hidden)).unwrap();
+    let shown = plot(&document).unwrap();
+    let series = |name: &str, color, values: [Option<f64>; 3]| Series {
+        name: name.to_owned(),
+        color,
+        values: values.to_vec(),
+    };
+    assert_eq!(shown.points, ["Tea", "Milk", "Salt"]);
+    let price = series("Price", 0, [Some(3.0), None, None]);
+    let cost = series("Cost", 2, [Some(1.0), Some(2.0), Some(4.0)]);
+    assert_eq!(shown.series, [price, cost]);
+    let layout = Some(DataLayout { header_row: true, header_col: true, series_in_rows: true });
+    change(&mut document, ChartChange { layout, ..ChartChange::default() });
+    let turned = plot(&document).unwrap();
+    assert_eq!(turned.points, ["Price", "Note", "Cost"]);
+    assert_eq!(turned.series[0], series("Tea", 0, [Some(3.0), None, Some(1.0)]));
+    change(&mut document, ChartChange { title: Some("Shop".into()), ..of_kind(ChartKind::Pie) });
+    let pie = plot(&document).unwrap();
+    assert_eq!((&pie.title[..], pie.series.len()), ("Shop: Tea", 1), "it shows one series, and says which");
+}
+
+#[test]
+fn what_cannot_be_drawn_is_said() {
+    let svg = |rows: &[&str], kind| {
+        let mut document = charted(rows);
+        change(&mut document, of_kind(kind));
+        plot(&document).and_then(|plot| plot.svg(false)).map(drop)
+    };
+    let wide = "1|".repeat(31);
+    for (rows, kind, why) in [
+        (&["a|b", "c|d"][..], ChartKind::Column, Unfit::NoNumbers),
+        (&["a|3", "b|-1"], ChartKind::Pie, Unfit::Negative),
+        (&["a|0", "b|0"], ChartKind::Pie, Unfit::NoNumbers),
+        (&["x|y", "a|3", "b|4"], ChartKind::Scatter, Unfit::NoCoordinates),
+        (&["1e308", "-1e308"], ChartKind::Line, Unfit::Range),
+        (&[&wide[..]; 40], ChartKind::Line, Unfit::TooManySeries),
+    ] {
+        assert_eq!(svg(rows, kind), Err(why), "{rows:?}");
+    }
+    let many = vec!["1"; 10_000];
+    assert_eq!(svg(&many, ChartKind::Column), Err(Unfit::TooNarrow));
+    assert_eq!(svg(&many, ChartKind::Line), Ok(()));
+    let mut document = charted(&["a|3", "b|4"]);
+    document.delete_lines(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
+    assert_eq!(plot(&document), Err(Unfit::Deleted));
+}
+
+#[test]
+fn an_axis_of_dates_has_dates_and_an_axis_never_repeats_a_text() {
+    let marks = |numbers: [f64; 2], code| {
+        let scale = Scale::of_numbers(numbers.into_iter(), 0.0, 2.0, code, &Locale::default()).unwrap();
+        scale.marks.into_iter().map(|(_, text)| text).collect::<Vec<String>>()
+    };
+    assert_eq!(
+        marks([46_023.0, 46_024.0], Some("yyyy-mm-dd")),
+        ["2026-01-01 00:00", "2026-01-01 12:00", "2026-01-02 00:00"]
+    );
+    assert_eq!(marks([46_024.0, 46_028.0], Some("yyyy-mm-dd hh:mm"))[0], "2026-01-02 00:00");
+    assert_eq!(marks([0.0, 0.01], Some("0%")), ["0", "0.005", "0.01"]);
+    assert_eq!(marks([0.0, 2_000_000.0], None), ["0", "1,000,000", "2,000,000"]);
+}
+
+#[test]
+fn texts_of_cells_stay_texts_in_the_picture() {
+    let mut document = charted(&["Item|<script>alert(1)</script>&\"'", "a\u{1}b|3", "c|4"]);
+    change(&mut document, ChartChange { title: Some("</svg>\u{0}".into()), ..ChartChange::default() });
+    let svg = plot(&document).unwrap().svg(true).unwrap();
+    assert!(!svg.contains("<script") && svg.contains("&lt;/svg&gt;") && svg.contains("a b"), "{svg}");
+    assert_eq!((svg.matches("</svg>").count(), svg.matches(['\u{0}', '\u{1}']).count()), (1, 0));
+}
+
+fn kinds() -> impl Strategy<Value = ChartKind> {
+    proptest::sample::select(&ChartKind::ALL[..])
+}
+
+fn number() -> impl Strategy<Value = Option<f64>> {
+    let any = any::<f64>().prop_map(|number| Some(number).filter(|number| number.is_finite()));
+    prop_oneof![4 => (-1e4..1e4).prop_map(Some), 1 => Just(None), 1 => any, 1 => Just(Some(0.0))]
+}
+
+proptest! {
+    #[test]
+    fn any_numbers_give_a_picture_or_a_sentence(
+        kind in kinds(),
+        size in [160u32..700, 160u32..700],
+        table in (1usize..6, 1usize..40).prop_flat_map(|(series, points)| {
+            proptest::collection::vec(proptest::collection::vec(number(), points), series)
+        }),
+        code in proptest::sample::select(&[None, Some("0%"), Some("yyyy-mm-dd"), Some("hh:mm"), Some("0")][..]),
+        title in ".{0,40}",
+    ) {
+        let points = table[0].len();
+        let series = table.iter().enumerate();
+        let series = series.map(|(color, values)| Series { name: title.clone(), color, values: values.clone() });
+        let plot = Plot {
+            kind,
+            size,
+            points: (0..points).map(|point| format!("{title}{point}")).collect(),
+            across: table[0].clone(),
+            series: series.collect(),
+            across_format: code.map(str::to_owned),
+            format: code.map(str::to_owned),
+            locale: Locale::default(),
+            title,
+        };
+        if let Ok(svg) = plot.svg(false) {
+            prop_assert!(svg.starts_with("<svg") && svg.trim_end().ends_with("</svg>"));
+            prop_assert!(!svg.contains("=\"NaN") && !svg.contains("=\"inf"), "{}", svg);
+        }
+    }
+}

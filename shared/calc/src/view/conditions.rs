@@ -1,0 +1,184 @@
+//! Finds the conditional format of a cell.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use rustidocs_sheet::format::computed;
+use rustidocs_sheet::rules::{Repeated, StoredRule, Test};
+use rustidocs_sheet::{Area, CellKey, Position, Sheet, Style};
+
+use crate::value::{Value, Values};
+
+/// Returns a text that is the same for equal values. `None` for empty cells and errors.
+fn comparable(value: &Value) -> Option<String> {
+    match value {
+        Value::Number(number) => Some(computed(*number)),
+        // An apostrophe distinguishes the text 7 from the number.
+        Value::Text(text) if !text.is_empty() => Some(format!("'{}", text.to_lowercase())),
+        Value::Bool(value) => Some(format!("={value}")),
+        _ => None,
+    }
+}
+
+impl Values {
+    /// Returns the style of the first rule that holds for a cell.
+    pub(super) fn conditional<'a>(&self, sheet: &'a Sheet, key: CellKey, value: &Value) -> Option<&'a Style> {
+        if sheet.rules().is_empty() {
+            return None;
+        }
+        let (row, col) = sheet.position(key)?;
+        let mut here = sheet.rules().iter().filter(|stored| stored.is_for(Position { row, col }));
+        let mut shown = None;
+        let mut holds = |stored: &StoredRule| {
+            let rule = &stored.rule;
+            match (rule.test, value) {
+                (Test::Empty, Value::Nothing) => true,
+                (Test::Empty, Value::Text(text)) => text.is_empty(),
+                (_, Value::Nothing) => false,
+                (Test::Duplicate, value) => {
+                    comparable(value).is_some_and(|value| self.repeated(sheet, stored).contains(&value))
+                }
+                (Test::Contains, _) => {
+                    rule.is_contained_in(shown.get_or_insert_with(|| self.shown(sheet, key)))
+                }
+                (_, Value::Number(number)) => rule.holds_for_number(*number),
+                (_, value) => rule.holds_for_text(&value.show(None, sheet.locale())),
+            }
+        };
+        here.find(|stored| holds(stored)).map(|stored| &stored.rule.style)
+    }
+
+    /// Returns the values that several cells of a rule's area have.
+    fn repeated(&self, sheet: &Sheet, stored: &StoredRule) -> Repeated {
+        sheet.repeated().of(stored.area, self.generation, || self.find_repeated(sheet))
+    }
+
+    /// Finds the repeated values for all rules of a sheet at once. So many rules take hardly more time than
+    /// one.
+    fn find_repeated(&self, sheet: &Sheet) -> Vec<(Area, Repeated)> {
+        let areas = sheet.searched_areas(None, || self.filled(sheet));
+        let mut found: Vec<Found> = areas.iter().map(|_| Found::default()).collect();
+        let value = |key: CellKey| comparable(&self.of(sheet, key));
+        if areas.iter().map(Area::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
+            for (area, found) in areas.iter().zip(&mut found) {
+                let keys = area.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+                keys.filter_map(value).for_each(|value| found.add(&value));
+            }
+        } else {
+            for key in self.filled(sheet) {
+                let Some(at) = sheet.position(key) else { continue };
+                let mut here = areas.iter().zip(&mut found).filter(|(area, _)| area.contains(at)).peekable();
+                let value = here.peek().and_then(|_| value(key));
+                here.zip(value.iter().cycle()).for_each(|((_, found), value)| found.add(value));
+            }
+        }
+        areas.into_iter().zip(found).map(|(area, found)| (area, Arc::new(found.repeated))).collect()
+    }
+}
+
+/// Values of an area: all of them, and those that several cells have.
+#[derive(Default)]
+struct Found {
+    all: HashSet<String>,
+    repeated: HashSet<String>,
+}
+
+impl Found {
+    fn add(&mut self, value: &str) {
+        if !self.all.insert(value.to_owned()) {
+            self.repeated.insert(value.to_owned());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::rules::Rule;
+    use rustidocs_sheet::{InputContext, SheetDocument};
+
+    use super::*;
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    #[test]
+    fn cells_get_the_style_of_the_first_rule_that_holds() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let texts = ["5", "7.5", "10", "table", "Chair", "2026-03-01", "chair", "", "=1/0", "7.5"];
+        let cells: Vec<_> = (0..).map(|row| Position { row, col: 0 }).zip(texts).collect();
+        document.type_all(FIRST_SHEET, &cells).unwrap();
+        let column = Area::between(at("A1"), at("A10"));
+        let mut found = |test, values: &[&str]| {
+            let style = Style { bold: true, ..Style::default() };
+            let rule = Rule::typed(test, values, style, &InputContext::default())?;
+            document.add_rule(FIRST_SHEET, column, &rule).unwrap();
+            let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+            let is_bold = |row: &usize| {
+                let key = sheet.key_at(*row, 0).unwrap();
+                Values::default().look(sheet, key).is_some_and(|look| look.bold)
+            };
+            let rows = (0..texts.len()).filter(is_bold).map(|row| row + 1).collect::<Vec<_>>();
+            document.undo().unwrap();
+            Some(rows)
+        };
+        assert_eq!(found(Test::Greater, &["7.5"]), Some(vec![3, 6]));
+        assert_eq!(found(Test::AtLeast, &["10"]), Some(vec![3, 6]));
+        assert_eq!(found(Test::AtMost, &["7.5"]), Some(vec![1, 2, 10]));
+        assert_eq!(found(Test::Less, &["10"]), Some(vec![1, 2, 10]));
+        assert_eq!(found(Test::Between, &["10", "7.5"]), Some(vec![2, 3, 10]));
+        assert_eq!(found(Test::Equal, &["CHAIR"]), Some(vec![5, 7]));
+        assert_eq!(found(Test::Equal, &["3/1/2026"]), Some(vec![6]));
+        assert_eq!(found(Test::Other, &["5"]), Some(vec![2, 3, 4, 5, 6, 7, 10]));
+        assert_eq!(found(Test::Contains, &["a"]), Some(vec![4, 5, 7]));
+        assert_eq!(found(Test::Duplicate, &[]), Some(vec![2, 5, 7, 10]));
+        assert_eq!(found(Test::Greater, &["many"]), None, "a comparison needs a number");
+        assert_eq!(found(Test::Between, &["1"]), None);
+    }
+
+    #[test]
+    fn many_rules_on_large_areas_have_a_common_bound() {
+        use shared::limits::SHEET_REPEATED_CELLS_MAX;
+        let mut document = SheetDocument::new(1).unwrap();
+        let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();
+        document.type_all(FIRST_SHEET, &cells).unwrap();
+        let rule = Rule { test: Test::Duplicate, values: Vec::new(), style: Style::default() };
+        let columns = |last| Area::between(at("A1"), at(last));
+        for last in ["A1048576", "A1048576", "B1048576"] {
+            document.add_rule(FIRST_SHEET, columns(last), &rule).unwrap();
+        }
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let values = Values::default().find_repeated(sheet);
+        assert_eq!(values.len(), 2, "equal areas are searched once");
+        assert!(values.iter().all(|(_, values)| values.contains("7")), "{values:?}");
+        // Two of the areas may have so many filled cells, and the third one may not.
+        let key = sheet.key_at(0, 0).unwrap();
+        let filled = || std::iter::repeat_n(key, SHEET_REPEATED_CELLS_MAX / 2);
+        let searched = sheet.searched_areas(Some(columns("C1048576")), filled);
+        assert_eq!(searched, [columns("A1048576"), columns("B1048576")]);
+    }
+
+    #[test]
+    fn two_people_add_rules_and_both_stay() {
+        let people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
+        let [mut ana, mut ben] = people;
+        let rule = |fill: &str| {
+            let style = Style { fill: Some(fill.into()), ..Style::default() };
+            Rule::typed(Test::Empty, &[], style, &InputContext::default()).unwrap()
+        };
+        let of_ana = ana.add_rule(FIRST_SHEET, Area::cell(at("A1")), &rule("#ff0000")).unwrap();
+        let of_ben = ben.add_rule(FIRST_SHEET, Area::cell(at("A1")), &rule("#00ff00")).unwrap();
+        for (person, edit) in [(&mut ana, of_ben), (&mut ben, of_ana)] {
+            person.apply(&edit.updates.iter().map(|update| &update[..]).collect::<Vec<_>>());
+        }
+        let rules = |person: &SheetDocument| person.workbook().sheet(FIRST_SHEET).unwrap().rules().to_vec();
+        assert_eq!(rules(&ana).len(), 2);
+        assert_eq!(rules(&ana), rules(&ben));
+        let first = rules(&ana)[0].id.clone();
+        ana.remove_rule(FIRST_SHEET, &first).unwrap();
+        assert_eq!(rules(&ana).len(), 1);
+        ana.undo().unwrap();
+        assert_eq!(rules(&ana), rules(&ben));
+    }
+}

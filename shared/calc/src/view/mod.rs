@@ -1,0 +1,25 @@
+//! All that is derived from the values of a workbook. Nothing here changes a document.
+//!
+//! # Layout
+//!
+//! - [`look`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
+//! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
+//! - [`chart`]: pictures.
+//! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
+//! - [`choices`]: lists from which people choose the content of cells.
+//! - `fit`: the longest texts of a column. [`region`]: the table around a cell.
+//! - [`sort`]: its rows in order. [`filter`]: its rows that meet conditions.
+
+pub mod chart;
+pub mod choices;
+pub mod clipboard;
+mod conditions;
+pub mod export;
+pub mod filter;
+mod fit;
+pub mod look;
+pub mod region;
+pub mod search;
+pub mod sort;
+pub mod summary;
+pub mod tools;

@@ -1,0 +1,144 @@
+//! Search for cells by the text that they show.
+//!
+//! A search selects what it finds, and the next key writes there. So it passes over cells that the person
+//! does not see, because they are hidden or a filter leaves them out, and tells their number.
+
+use std::collections::BTreeSet;
+
+use rustidocs_sheet::search::Query;
+use rustidocs_sheet::{Cell, CellKey, Position, Sheet, Workbook};
+
+use crate::value::Values;
+
+/// The cells that a search found, sheet by sheet and row by row. Sheets are given by their positions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Matches {
+    cells: BTreeSet<(usize, Position)>,
+    hidden: usize,
+}
+
+/// One of several matches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Match {
+    /// Position of its sheet.
+    pub sheet: usize,
+    /// Its cell.
+    pub at: Position,
+    /// Its number, from 1.
+    pub number: usize,
+    /// Number of all matches.
+    pub count: usize,
+}
+
+impl Values {
+    /// Returns the cells that a query finds in the sheet `here`, or in all sheets.
+    pub fn find(&self, workbook: &Workbook, here: &str, query: &Query) -> Matches {
+        let matcher = query.matcher();
+        if query.text.is_empty() {
+            return Matches::default();
+        }
+        let is_searched = |(_, sheet): &(usize, &Sheet)| query.all_sheets || **sheet.id() == *here;
+        let in_formula = |sheet: &Sheet, key: CellKey| {
+            let is_formula = matches!(sheet.cell(key), Some(Cell::Formula(_)));
+            query.formulas && is_formula && matcher.finds(&workbook.typed(sheet, key))
+        };
+        let mut hidden = 0;
+        let found = workbook.sheets().iter().enumerate().filter(is_searched).flat_map(|(place, sheet)| {
+            let shows = |key: &CellKey| matcher.finds(&self.shown(sheet, *key)) || in_formula(sheet, *key);
+            let position = move |key: CellKey| {
+                let (row, col) = sheet.position(key)?;
+                Some((place, Position { row, col }))
+            };
+            let (seen, others): (Vec<CellKey>, Vec<CellKey>) =
+                self.filled(sheet).filter(shows).partition(|key| sheet.is_seen(*key));
+            hidden += others.into_iter().filter_map(position).count();
+            seen.into_iter().filter_map(position).collect::<Vec<_>>()
+        });
+        let cells = found.collect();
+        Matches { cells, hidden }
+    }
+}
+
+impl Matches {
+    /// Returns the number of other cells that have the text, but that the person does not see.
+    pub fn hidden(&self) -> usize {
+        self.hidden
+    }
+
+    /// Returns the next match after a cell, or the previous one, and continues at the other end. With `here`
+    /// the cell counts too. The cell has the position of its sheet before it.
+    pub fn next(&self, from: (usize, Position), forward: bool, here: bool) -> Option<Match> {
+        let cells = &self.cells;
+        let after = || cells.range(from..).find(|at| here || **at != from).or_else(|| cells.first());
+        let before = || cells.range(..from).next_back().or_else(|| cells.last());
+        let found = *if forward { after() } else { before() }?;
+        let number = cells.range(..found).count() + 1;
+        Some(Match { sheet: found.0, at: found.1, number, count: cells.len() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::search::Replacement;
+    use rustidocs_sheet::selection::Direction;
+    use rustidocs_sheet::{Axis, Filter, Selection, SheetDocument};
+
+    use super::*;
+
+    #[test]
+    fn a_search_goes_row_by_row_and_around() {
+        let at = |name: &str| Position::named(name).unwrap();
+        let mut document = SheetDocument::new(7).unwrap();
+        let cells = [("B1", "Oak table"), ("A3", "table"), ("C1", "TABLE"), ("A2", "chair"), ("D4", "12.5%")];
+        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        let (second, _) = document.add_sheet(None).unwrap();
+        document.type_into(&second, at("B2"), "=SUM(A1)").unwrap();
+        let find = |text: &str, formulas, all_sheets| {
+            let query = Query { text: text.into(), formulas, all_sheets, ..Query::default() };
+            Values::default().find(document.workbook(), FIRST_SHEET, &query)
+        };
+        let matches = find("Table", false, false);
+        let next = |from, forward, here| {
+            let found = matches.next((0, at(from)), forward, here).unwrap();
+            (found.at.name(), found.number, found.count)
+        };
+        assert_eq!(next("B1", true, true), ("B1".to_owned(), 1, 3));
+        assert_eq!(next("B1", true, false), ("C1".to_owned(), 2, 3));
+        assert_eq!(next("A3", true, false), ("B1".to_owned(), 1, 3));
+        assert_eq!(next("B1", false, false), ("A3".to_owned(), 3, 3));
+        let found = |text| find(text, false, false).next((0, at("A1")), true, true).map(|found| found.at);
+        assert_eq!([found("12.5%"), found("0.125"), found("")], [Some(at("D4")), None, None]);
+        let everywhere = find("sum(", true, true).next((0, at("A1")), true, true);
+        assert_eq!(everywhere, Some(Match { sheet: 1, at: at("B2"), number: 1, count: 1 }));
+        assert_eq!(find("sum(", false, true), Matches::default());
+    }
+
+    #[test]
+    fn cells_that_the_person_does_not_see_are_counted_but_not_found_or_replaced() {
+        let at = |name: &str| Position::named(name).unwrap();
+        let mut document = SheetDocument::new(7).unwrap();
+        let cells = ["A1", "A2", "A3", "A4", "B5"].map(|name| (at(name), "oak"));
+        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document.hide_lines(FIRST_SHEET, Axis::Row, 1, 1, true).unwrap();
+        document.hide_lines(FIRST_SHEET, Axis::Col, 1, 1, true).unwrap();
+        let (header, col) = (0, 0);
+        let filter = Filter { header, cols: (col, col), conditions: Default::default() };
+        document.filter_for_all(FIRST_SHEET, Some(&filter), &[2]).unwrap();
+        let query = Query { text: "oak".into(), ..Query::default() };
+        let matches = Values::default().find(document.workbook(), FIRST_SHEET, &query);
+        let found = matches.next((0, at("A1")), true, false).unwrap();
+        assert_eq!((found.at, found.count, matches.hidden()), (at("A4"), 2, 3));
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let jumped = sheet.jump(Selection::cell(at("A1")), Direction::Down, false).active;
+        assert_eq!(jumped, at("A4"), "Ctrl and an arrow pass over them too");
+
+        let replacement = Replacement { query, with: "ash".into(), only: None, cells_max: 9 };
+        assert_eq!(document.workbook().left_out(FIRST_SHEET, &replacement), 3);
+        document.replace(FIRST_SHEET, &replacement).unwrap();
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let texts =
+            cells.map(|(at, _)| Values::default().shown(sheet, sheet.key_at(at.row, at.col).unwrap()));
+        assert_eq!(texts, ["ash", "oak", "oak", "ash", "oak"]);
+    }
+}

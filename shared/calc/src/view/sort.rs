@@ -1,0 +1,217 @@
+//! Sorts rows by the values of their cells: numbers, texts, truth values, errors. Empty cells come last in
+//! both directions, as in LibreOffice. Rows with equal values keep their order.
+
+use std::cmp::Ordering;
+
+use icu_collator::options::{CollatorOptions, Strength};
+use icu_collator::{Collator, CollatorBorrowed};
+use rustidocs_sheet::{Area, Locale, Sheet};
+
+use crate::value::{Value, Values};
+
+/// A column by which rows are sorted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SortKey {
+    /// Position of the column.
+    pub col: usize,
+    /// True if the greatest value comes first.
+    pub descending: bool,
+}
+
+/// The order of values. Texts follow the alphabet of the person's language, and upper and lower case are the
+/// same.
+pub(super) struct ValueOrder(Option<CollatorBorrowed<'static>>);
+
+impl ValueOrder {
+    pub(super) fn of(locale: &Locale) -> ValueOrder {
+        let mut options = CollatorOptions::default();
+        options.strength = Some(Strength::Secondary);
+        let language = icu_locale_core::Locale::try_from_str(&locale.alphabet());
+        let language = language.unwrap_or(icu_locale_core::Locale::UNKNOWN);
+        ValueOrder(Collator::try_new((&language).into(), options).ok())
+    }
+
+    pub(super) fn compare(&self, one: &Value, other: &Value) -> Ordering {
+        let text = |one: &str, other: &str| match &self.0 {
+            Some(alphabet) => alphabet.compare(one, other),
+            None => one.to_lowercase().cmp(&other.to_lowercase()),
+        };
+        match (one, other) {
+            (Value::Number(one), Value::Number(other)) => (one + 0.0).total_cmp(&(other + 0.0)),
+            (Value::Text(one), Value::Text(other)) => text(one, other),
+            (Value::Bool(one), Value::Bool(other)) => one.cmp(other),
+            (Value::Error(one), Value::Error(other)) => one.cmp(other),
+            _ => rank(one).cmp(&rank(other)),
+        }
+    }
+}
+
+fn rank(value: &Value) -> u8 {
+    match value {
+        Value::Number(_) => 0,
+        Value::Text(_) => 1,
+        Value::Bool(_) => 2,
+        Value::Error(_) => 3,
+        Value::Nothing => 4,
+    }
+}
+
+impl Values {
+    /// Returns the positions of the rows of an area in their new order. The first key is the most important.
+    pub fn sorted_rows(&self, sheet: &Sheet, area: Area, keys: &[SortKey]) -> Vec<usize> {
+        let order = ValueOrder::of(sheet.locale());
+        let value = |row, key: &SortKey| {
+            sheet.key_at(row, key.col).map_or(Value::Nothing, |cell| self.of(sheet, cell))
+        };
+        let values = |row| keys.iter().map(|key| value(row, key)).collect();
+        let mut rows: Vec<(usize, Vec<Value>)> =
+            (area.first_row..=area.last_row).map(|row| (row, values(row))).collect();
+        let compare = |key: &SortKey, one: &Value, other: &Value| {
+            let ordering = order.compare(one, other);
+            let is_empty = *one == Value::Nothing || *other == Value::Nothing;
+            if key.descending && !is_empty { ordering.reverse() } else { ordering }
+        };
+        rows.sort_by(|(_, one), (_, other)| {
+            let pairs = keys.iter().zip(one.iter().zip(other));
+            let by_key = pairs.map(|(key, (one, other))| compare(key, one, other));
+            by_key.fold(Ordering::Equal, Ordering::then)
+        });
+        rows.into_iter().map(|(row, _)| row).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::{Axis, InputContext, Position, Selection, SheetDocument};
+
+    use super::*;
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    fn typed(document: &SheetDocument, cells: &str) -> String {
+        let (workbook, sheet) = (document.workbook(), document.workbook().sheet(FIRST_SHEET).unwrap());
+        let text = |name| {
+            let Position { row, col } = at(name);
+            workbook.typed(sheet, sheet.key_at(row, col).unwrap())
+        };
+        cells.split(' ').map(text).collect::<Vec<_>>().join(" ")
+    }
+
+    /// Ana's and Ben's copies of a sheet with these rows.
+    fn people(rows: &[&str]) -> [SheetDocument; 2] {
+        let mut ana = SheetDocument::new(1).unwrap();
+        ana.paste_text(FIRST_SHEET, Area::cell(at("A1")), &rows.join("\n")).unwrap();
+        let ben = SheetDocument::load(2, &ana.document().encode_since(&Default::default()).unwrap()).unwrap();
+        [ana, ben]
+    }
+
+    /// Sorts the table around a cell by some columns.
+    fn sort(document: &mut SheetDocument, cell: &str, cols: &[(usize, bool)]) {
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let region = Values::default().region(sheet, &Selection::cell(at(cell))).unwrap();
+        let keys: Vec<SortKey> =
+            cols.iter().map(|(col, descending)| SortKey { col: *col, descending: *descending }).collect();
+        let data = region.data().unwrap();
+        let order = Values::default().sorted_rows(sheet, data, &keys);
+        document.arrange_rows(FIRST_SHEET, data, &order).unwrap();
+    }
+
+    fn exchange([ana, ben]: &mut [SheetDocument; 2]) {
+        let news = ana.document().encode_since(&ben.document().state_vector()).unwrap();
+        let others = ben.document().encode_since(&ana.document().state_vector()).unwrap();
+        assert!(ben.apply(&[&news]).1.iter().chain(&ana.apply(&[&others]).1).all(Result::is_ok));
+    }
+
+    #[test]
+    fn values_have_the_order_of_libreoffice_and_texts_that_of_the_persons_alphabet() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let typed_in = ["TRUE", "zebra", "", "10", "Ärger", "apple", "9", "Öl", "Apple", "#x"];
+        for (row, text) in typed_in.iter().enumerate() {
+            document.type_into(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
+        }
+        let area = Area::between(at("A1"), at("A10"));
+        let mut sorted = |country: &str, descending| {
+            document.set_input_context(InputContext { locale: Locale::named(country), year: None });
+            let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+            let rows = Values::default().sorted_rows(sheet, area, &[SortKey { col: 0, descending }]);
+            rows.into_iter().map(|row| typed_in[row]).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(sorted("de_DE", false), "9 10 #x apple Apple Ärger Öl zebra TRUE ");
+        assert_eq!(sorted("sv_SE", false), "9 10 #x apple Apple zebra Ärger Öl TRUE ");
+        assert_eq!(sorted("de_DE", true), "TRUE zebra Öl Ärger apple Apple #x 10 9 ");
+    }
+
+    #[test]
+    fn sorting_keeps_the_header_rows_together_and_formulas_meaningful() {
+        let [mut document, _] = people(&[
+            "Name\tPrice\tTimes\tSum\tTotal so far",
+            "tea\t3\t1\t\t",
+            "milk\t2\t2\t\t",
+            "bread\t5\t1\t\t",
+        ]);
+        let type_all = |document: &mut SheetDocument, cells: &[(&str, &str)]| {
+            let cells: Vec<_> = cells.iter().map(|(name, text)| (at(name), *text)).collect();
+            document.type_all(FIRST_SHEET, &cells).unwrap();
+        };
+        type_all(
+            &mut document,
+            &[
+                ("D2", "=B2*C2"),
+                ("D3", "=B3*C3"),
+                ("D4", "=B4*C4/SUM(B2:B4)"),
+                ("E2", "=SUM(D$2:D2)"),
+                ("E3", "=SUM(D$2:D3)"),
+                ("E4", "=SUM(D$2:D4)"),
+                // Beside the table, and below it.
+                ("G2", "first"),
+                ("H3", "=B3"),
+                ("B6", "=SUM(B2:B4)"),
+                ("C6", "=A2"),
+            ],
+        );
+        sort(&mut document, "B3", &[(2, false), (1, true)]);
+        assert_eq!(typed(&document, "A1 A2 A3 A4"), "Name bread tea milk");
+        assert_eq!(typed(&document, "D2 D3 D4"), "=B2*C2/SUM(B2:B4) =B3*C3 =B4*C4");
+        assert_eq!(typed(&document, "E2 E3 E4"), "=SUM(D$2:D2) =SUM(D$2:D3) =SUM(D$2:D4)");
+        assert_eq!(typed(&document, "G2 H3 B6 C6"), "first =B3 =SUM(B2:B4) =A2");
+        document.undo().unwrap();
+        assert_eq!(
+            typed(&document, "A2 A3 A4 D4 G2 B6"),
+            "tea milk bread =B4*C4/SUM(B2:B4) first =SUM(B2:B4)"
+        );
+    }
+
+    #[test]
+    fn what_another_types_while_rows_are_sorted_stays_in_its_row() {
+        let mut both = people(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
+        sort(&mut both[0], "A1", &[(0, false)]);
+        both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();
+        both[1].insert_lines(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
+        both[1].type_into(FIRST_SHEET, at("A3"), "Dan").unwrap();
+        exchange(&mut both);
+        for document in &both {
+            assert_eq!(typed(document, "A1 A2 A3 A4 A5 B5"), "Name Dan Ana Ben Cem 31");
+        }
+        sort(&mut both[0], "A1", &[(0, true)]);
+        sort(&mut both[1], "A1", &[(1, false)]);
+        exchange(&mut both);
+        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), typed(&both[1], "A2 A3 A4 A5"));
+        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), "Dan Cem Ben Ana", "the order of one of them");
+    }
+
+    #[test]
+    fn a_moved_row_leaves_ranges_and_single_cells_follow() {
+        let [mut document, _] = people(&["1\t=A1", "2\t=SUM(A1:A3)", "3", "4", "5"]);
+        for (cell, formula) in [("B1", "=A1"), ("B2", "=SUM(A1:A3)")] {
+            document.type_into(FIRST_SHEET, at(cell), formula).unwrap();
+        }
+        // Within the range, then out of it.
+        document.move_lines(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();
+        assert_eq!(typed(&document, "A1 A2 A3 B1 B2"), "2 1 3 =SUM(A1:A3) =A2");
+        document.move_lines(FIRST_SHEET, Axis::Row, 2, 1, 5).unwrap();
+        assert_eq!(typed(&document, "A3 A4 A5 B1 B2"), "4 5 3 =SUM(A1:A2) =A2");
+    }
+}

@@ -1,0 +1,96 @@
+//! Sum, average and count of the numbers in selected cells.
+
+use rustidocs_sheet::{Area, Cell, CellKey, Sheet};
+
+use crate::value::{Value, Values};
+
+/// Most cells that are summed up. The person would notice the time for more.
+pub const SUMMED_CELLS_MAX: usize = 200_000;
+
+/// Summary of the numbers in some cells. There is at least one.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Summary {
+    /// Their sum.
+    pub sum: f64,
+    /// Their number.
+    pub count: usize,
+}
+
+impl Summary {
+    /// The average.
+    pub fn average(&self) -> f64 {
+        self.sum / self.count as f64
+    }
+}
+
+impl Values {
+    /// Returns the number in a cell, if it has one.
+    pub fn number(&self, sheet: &Sheet, cell: CellKey) -> Option<f64> {
+        match sheet.cell(cell) {
+            Some(Cell::Number(number)) => Some(*number),
+            Some(Cell::Text(_) | Cell::Bool(_)) => None,
+            Some(Cell::Formula(_)) | None => match self.of_formula(sheet.id(), cell)? {
+                Value::Number(number) => Some(*number),
+                _ => None,
+            },
+        }
+    }
+
+    /// Sums up the numbers in an area, row by row, without rows that a filter leaves out. Returns `None` if
+    /// there are none, or too many cells.
+    pub fn summary(&self, sheet: &Sheet, area: Area) -> Option<Summary> {
+        let number = |key: CellKey| self.number(sheet, key).filter(|_| !sheet.rows().is_filtered(key.row));
+        let numbers: Vec<f64> = if area.cells() <= SUMMED_CELLS_MAX {
+            let cells = area.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+            cells.filter_map(number).collect()
+        } else {
+            // A larger selection, such as whole columns: only filled cells are read, in the same order.
+            let place = |key: CellKey| sheet.position(key).filter(|at| area.contains(*at)).zip(Some(key));
+            let mut inside: Vec<_> =
+                self.filled(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
+            if inside.len() > SUMMED_CELLS_MAX {
+                return None;
+            }
+            inside.sort_unstable();
+            inside.into_iter().filter_map(|(_, key)| number(key)).collect()
+        };
+        (!numbers.is_empty()).then(|| Summary { sum: sum(&numbers), count: numbers.len() })
+    }
+
+    /// Returns the cells with content, and those into which a formula spilled, in no particular order.
+    pub fn filled(&self, sheet: &Sheet) -> impl Iterator<Item = CellKey> {
+        let spilled = self.cells(sheet.id()).filter(move |key| sheet.cell(*key).is_none());
+        sheet.cells().map(|(key, _)| key).chain(spilled)
+    }
+}
+
+/// Adds numbers. A rest of numbers that cancel out counts as 0, as in formulas: 0.1+0.2-0.3 is 5.55E-17 in
+/// binary.
+fn sum(numbers: &[f64]) -> f64 {
+    let sum: f64 = numbers.iter().sum();
+    let largest = numbers.iter().fold(0.0, |largest: f64, number| largest.max(number.abs()));
+    if sum.abs() < 1e-3 && sum.abs() < largest * 1e-14 { 0.0 } else { sum }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::{Position, SheetDocument};
+
+    use super::*;
+
+    #[test]
+    fn only_numbers_count_also_in_whole_columns() {
+        let mut document = SheetDocument::new(7).unwrap();
+        let cells = [(0, "2"), (1, "two"), (2, "=1/0"), (3, "0.5"), (5, "TRUE")];
+        let at = |row| Position { row, col: 1 };
+        document.type_all(FIRST_SHEET, &cells.map(|(row, text)| (at(row), text))).unwrap();
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let summary = |last| Values::default().summary(sheet, Area::between(at(0), at(last)));
+        let both = Some(Summary { sum: 2.5, count: 2 });
+        assert_eq!([summary(3), summary((1 << 20) - 1)], [both, both]);
+        assert_eq!(summary(5).map(|summary| summary.average()), Some(1.25));
+        assert_eq!(Values::default().summary(sheet, Area::cell(at(1))), None);
+        assert_eq!((sum(&[0.1, 0.2, -0.3]), sum(&[0.1, 0.2])), (0.0, 0.1 + 0.2));
+    }
+}

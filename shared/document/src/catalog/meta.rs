@@ -1,0 +1,113 @@
+//! Metadata of a document: the hash `doc:{ID}:meta`.
+
+use serde::Serialize;
+use shared::client::Command;
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use shared::resp::Value;
+
+use crate::Kind;
+
+/// Version of the layout of documents. A service does not touch a document with a higher version.
+pub const SCHEMA: u64 = 1;
+
+/// The fields of the hash, as they appear in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Meta {
+    /// The document.
+    #[serde(serialize_with = "id")]
+    pub id: DocumentId,
+    /// `text` or `sheet`.
+    #[serde(serialize_with = "word")]
+    pub kind: Kind,
+    /// Its title. A document without a title has its id here.
+    pub title: String,
+    /// The workspace that lists the document.
+    pub workspace: String,
+    /// Time of the creation, Unix milliseconds.
+    pub created: u64,
+    /// Time of the last snapshot, or of the creation, Unix milliseconds.
+    pub modified: u64,
+    /// Version of its layout, see [`SCHEMA`].
+    pub schema: u64,
+}
+
+/// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
+/// full memory can add no field.
+pub(super) const LAST_FIELD: &str = "schema";
+
+/// Result of reading the hash.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Found {
+    /// The hash does not exist: nobody has created or saved the document.
+    Nothing,
+    /// The document was deleted a short time ago.
+    Deleted,
+    /// The document exists.
+    Document(Meta),
+}
+
+fn id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(id.as_str())
+}
+
+fn word<S: serde::Serializer>(kind: &Kind, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(kind.as_str())
+}
+
+impl Meta {
+    /// Metadata of a document that nobody has created. A WebSocket client can open such a document.
+    pub fn of_unknown(id: &DocumentId, now_ms: u64) -> Meta {
+        Meta {
+            id: id.clone(),
+            kind: Kind::Text,
+            title: id.to_string(),
+            workspace: DEFAULT_WORKSPACE.to_owned(),
+            created: now_ms,
+            modified: now_ms,
+            schema: SCHEMA,
+        }
+    }
+
+    /// Commands that set every missing field, `created` first. If two callers create a document at the same
+    /// time, one of them sets all fields.
+    pub fn set_missing(&self) -> Vec<Command> {
+        let fields = [
+            ("created", self.created.to_string()),
+            ("kind", self.kind.as_str().to_owned()),
+            ("title", self.title.clone()),
+            ("workspace", self.workspace.clone()),
+            ("modified", self.modified.to_string()),
+            ("schema", self.schema.to_string()),
+        ];
+        let key = self.id.meta_key();
+        fields.iter().map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
+    }
+}
+
+impl Found {
+    /// Reads the reply to `HGETALL`. A missing or invalid field gets the value of an unknown document.
+    pub fn read(id: &DocumentId, answer: Value) -> Found {
+        let fields = answer.into_pairs().unwrap_or_default();
+        if fields.is_empty() {
+            return Found::Nothing;
+        }
+        if matches!(&fields[..], [(name, _)] if name.as_str() == Some(LAST_FIELD)) {
+            return Found::Deleted;
+        }
+        let mut meta = Meta { created: 0, modified: 0, ..Meta::of_unknown(id, 0) };
+        for (name, value) in &fields {
+            let (Some(name), Some(value)) = (name.as_str(), value.as_str()) else { continue };
+            match name {
+                "deleted" => return Found::Deleted,
+                "kind" => meta.kind = value.parse().unwrap_or(meta.kind),
+                "title" => meta.title = value.to_owned(),
+                "workspace" => meta.workspace = value.to_owned(),
+                "created" => meta.created = value.parse().unwrap_or(0),
+                "modified" => meta.modified = value.parse().unwrap_or(0),
+                "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
+                _ => {}
+            }
+        }
+        Found::Document(meta)
+    }
+}

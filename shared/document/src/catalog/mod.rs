@@ -1,0 +1,189 @@
+//! The catalog of documents: the hashes `doc:{ID}:meta`, and a list for each workspace, sorted by time.
+//!
+//! # Layout
+//!
+//! - [`meta`]: metadata of one document. [`search`]: finds documents by their titles.
+
+use shared::client::{Client, ClientError, Command};
+use shared::limits::DOCUMENTS_LISTED_MAX;
+use shared::names::{DocumentId, workspace_key};
+use shared::resp::Value;
+use shared::rt::time::{Duration, now_ms};
+
+use crate::Kind;
+
+pub mod meta;
+pub mod search;
+
+use meta::LAST_FIELD;
+pub use meta::{Found, Meta, SCHEMA};
+pub use search::Search;
+
+/// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
+/// not bring the document back.
+const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+/// The documents of a cluster. The caller checks the lengths of titles and names.
+#[derive(Debug, Clone)]
+pub struct Catalog {
+    client: Client,
+}
+
+impl Catalog {
+    /// The documents of the cluster that this client is connected to.
+    pub fn new(client: Client) -> Catalog {
+        Catalog { client }
+    }
+
+    /// Creates a document and lists it. Returns `None` if the id is in use. The id of a deleted document can
+    /// be used again.
+    pub async fn create(
+        &self,
+        id: &DocumentId,
+        kind: Kind,
+        title: &str,
+        workspace: &str,
+    ) -> Result<Option<Meta>, ClientError> {
+        let now = now_ms();
+        let (title, workspace) = (title.to_owned(), workspace.to_owned());
+        let meta =
+            Meta { id: id.clone(), kind, title, workspace, created: now, modified: now, schema: SCHEMA };
+        let key = id.meta_key();
+        self.client.check_settings(&key).await?;
+        let mut commands = meta.set_missing();
+        commands.push(Command::new("HDEL").key(&key).arg("deleted"));
+        commands.push(Command::new("PERSIST").key(&key));
+        let replies = self.client.transaction(&key, commands).await?;
+        if replies.first().and_then(Value::as_int) != Some(1) {
+            return Ok(None);
+        }
+        self.list_as(id, &meta.workspace, meta.created).await?;
+        Ok(Some(meta))
+    }
+
+    /// Reads the metadata of a document.
+    pub async fn find(&self, id: &DocumentId) -> Result<Found, ClientError> {
+        let answer = self.client.call(Command::new("HGETALL").key(id.meta_key())).await?;
+        Ok(Found::read(id, answer))
+    }
+
+    /// Lists at most `limit` documents of a workspace from `offset` on, the last changed first.
+    pub async fn list(&self, workspace: &str, offset: usize, limit: usize) -> Result<Vec<Meta>, ClientError> {
+        let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
+            return Ok(Vec::new());
+        };
+        self.existing(&self.ids(workspace, offset, last).await?).await
+    }
+
+    /// Lists like [`Catalog::list`], but only the documents that a search finds. It reads every title of the
+    /// workspace until it has enough.
+    ///
+    /// # Errors
+    /// The cluster cannot be asked.
+    pub async fn search(
+        &self,
+        workspace: &str,
+        search: &Search,
+        offset: usize,
+        limit: usize,
+    ) -> Result<Vec<Meta>, ClientError> {
+        if search.is_empty() {
+            return self.list(workspace, offset, limit).await;
+        }
+        // All ids come in one answer. Between two answers, an edit could move a document past the search.
+        let ids = self.ids(workspace, 0, usize::MAX).await?;
+        let (mut documents, mut skipped) = (Vec::new(), 0);
+        for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
+            for meta in self.existing(ids).await?.into_iter().filter(|meta| search.finds(&meta.title)) {
+                if skipped < offset {
+                    skipped += 1;
+                } else if documents.len() < limit {
+                    documents.push(meta);
+                }
+            }
+            if documents.len() == limit {
+                break;
+            }
+        }
+        Ok(documents)
+    }
+
+    /// The ids from one place in the list to another, both included.
+    async fn ids(&self, workspace: &str, first: usize, last: usize) -> Result<Vec<DocumentId>, ClientError> {
+        let range = Command::new("ZREVRANGE")
+            .key(workspace_key(workspace))
+            .arg(first.to_string())
+            .arg(last.min(i64::MAX as usize).to_string());
+        let ids = self.client.call(range).await?.into_elements().unwrap_or_default();
+        Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
+    }
+
+    async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
+        // Each document has its own slot. The client pipelines the commands for one node.
+        let found = futures_util::future::join_all(ids.iter().map(|id| self.find(id))).await;
+        let mut documents = Vec::with_capacity(found.len());
+        for found in found {
+            if let Found::Document(meta) = found? {
+                documents.push(meta);
+            }
+        }
+        Ok(documents)
+    }
+
+    /// Gives a document a new title.
+    pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
+        self.client.check_settings(&id.meta_key()).await?;
+        let rename = Command::new("HSET").key(id.meta_key()).arg("title").arg(title).idempotent();
+        self.client.call(rename).await.map(drop)
+    }
+
+    /// Deletes a document, and remembers this for a while. So clients that still have the document open do
+    /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
+    pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
+        let content = [
+            id.snapshot_key(),
+            id.copy_key(),
+            id.changes_key(),
+            id.refused_key(),
+            id.state_key(),
+            id.log_key(),
+            id.lease_key(),
+            id.links_key(),
+        ];
+        let delete = content.iter().fold(Command::new("DEL"), |command, key| command.key(key));
+        let meta = id.meta_key();
+        let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
+        let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
+        match self.client.transaction(&meta, vec![delete.clone().key(&meta), bury, forget.clone()]).await {
+            // Such a server takes only commands that add nothing, and Redis 7.0 takes no transaction.
+            Err(error) if error.is_out_of_memory() => {
+                self.client.call(delete.idempotent()).await?;
+                self.strip(&meta).await?;
+                self.client.call(forget.idempotent()).await?;
+            }
+            deleted => _ = deleted?,
+        }
+        let unlist = Command::new("ZREM").key(workspace_key(workspace)).arg(id.as_str()).idempotent();
+        self.client.call(unlist).await.map(drop)
+    }
+
+    /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].
+    async fn strip(&self, meta: &str) -> Result<(), ClientError> {
+        let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
+        let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
+        let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
+        // `HDEL` needs a field, also if no other is left.
+        let remove = others.fold(Command::new("HDEL").key(meta).arg("title"), Command::arg);
+        self.client.call(remove.idempotent()).await.map(drop)
+    }
+
+    /// Adds a document to the list of its workspace, or updates its time there.
+    pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
+        let list = Command::new("ZADD")
+            .key(workspace_key(workspace))
+            .arg(time_ms.to_string())
+            .arg(id.as_str())
+            .idempotent();
+        self.client.call(list).await.map(drop)
+    }
+}

@@ -1,0 +1,110 @@
+//! All lists of a document in their order: the children of each type, and the values of each of its keys.
+//! They are read from bytes, so the result does not depend on the use of a type, or on the merge engine.
+
+use std::collections::{BTreeSet, HashMap};
+
+use shared::protocol::state_vector::ClientId;
+
+use super::structure::{Before, Structure};
+use crate::Kind;
+use crate::update::content::Content;
+use crate::update::walk::{Block, BlockKind, Delete, Id, Parent, Update};
+use crate::update::{BadUpdate, Bounds};
+
+/// Lists of a whole document.
+#[derive(Debug)]
+pub(crate) struct Lists<'a> {
+    update: Update<'a>,
+    structure: Structure,
+    /// Names of the lists. Each is a type and one of its keys, or `None` for its children.
+    named: BTreeSet<(Parent<'a>, Option<&'a str>)>,
+}
+
+/// Items of the lists by their ids.
+pub(crate) struct Items<'l, 'a> {
+    lists: &'l Lists<'a>,
+    blocks: HashMap<ClientId, &'l [Block<'a>]>,
+    deletes: HashMap<ClientId, &'l [Delete]>,
+}
+
+impl<'a> Lists<'a> {
+    /// Reads a whole document.
+    pub(crate) fn read(kind: Kind, bytes: &'a [u8]) -> Result<Lists<'a>, BadUpdate> {
+        let update = Update::walk(bytes, Bounds::DOCUMENT)?;
+        let mut structure = Structure::new(kind);
+        structure.enter(&update, &mut { usize::MAX }, &mut Before::default())?;
+        let name = |block: &Block<'a>| match block.kind {
+            BlockKind::Item { parent, key, .. } if parent != Parent::Neighbours => Some((parent, key)),
+            _ => None,
+        };
+        let named = update.blocks.iter().filter_map(name).collect();
+        Ok(Lists { update, structure, named })
+    }
+
+    /// Returns the names of the root types.
+    pub(crate) fn roots(&self) -> BTreeSet<&'a str> {
+        let root =
+            |(parent, _): &(Parent<'a>, _)| if let Parent::Root(name) = parent { Some(*name) } else { None };
+        self.named.iter().filter_map(root).collect()
+    }
+
+    /// Returns the keys of a type.
+    pub(crate) fn keys(&self, parent: Parent<'a>) -> impl Iterator<Item = &'a str> {
+        self.named
+            .range((parent, None)..)
+            .take_while(move |(of, _)| *of == parent)
+            .filter_map(|(_, key)| *key)
+    }
+
+    /// Returns an index for reading the items of the lists.
+    pub(crate) fn items(&self) -> Items<'_, 'a> {
+        let deletes = self.update.deletes.chunk_by(|a, b| a.id.client == b.id.client);
+        Items {
+            lists: self,
+            blocks: self.update.clients().map(|blocks| (blocks[0].id.client, blocks)).collect(),
+            deletes: deletes.map(|deletes| (deletes[0].id.client, deletes)).collect(),
+        }
+    }
+}
+
+impl<'l, 'a> Items<'l, 'a> {
+    /// Returns the items of a list that are not deleted.
+    pub(crate) fn of(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l Block<'a>> {
+        let mut live = Vec::new();
+        for (first, len) in self.lists.structure.list(parent, key) {
+            let Some(blocks) = self.blocks.get(&first.client) else { continue };
+            // A block may be part of several adjacent runs.
+            let at = blocks.partition_point(|block| block.id.clock < first.clock);
+            let run = blocks[at..].iter().take_while(|block| block.id.clock < first.clock + len);
+            live.extend(run.filter(|block| !self.is_deleted(block.id)));
+        }
+        live
+    }
+
+    /// Returns the value of a key: the last one that was set, unless it is deleted.
+    pub(crate) fn value(&self, parent: Parent<'a>, key: &str) -> Option<&'l Block<'a>> {
+        let (first, len) = self.lists.structure.list(parent, Some(key)).last()?;
+        let last = Id { clock: first.clock + len - 1, ..first };
+        let blocks = self.blocks.get(&last.client)?;
+        let block = blocks.get(blocks.partition_point(|block| block.end() <= last.clock))?;
+        (!self.is_deleted(last)).then_some(block)
+    }
+
+    /// Returns true if a type is, or was, used as a text. Deleted children count as characters.
+    pub(crate) fn is_text(&self, parent: Parent<'a>) -> bool {
+        let is_of_text = |block: &&Block<'_>| {
+            matches!(
+                block.kind,
+                BlockKind::Item { content: Content::Text | Content::Format | Content::Embed, .. }
+            )
+        };
+        let children = self.of(parent, None);
+        self.lists.named.contains(&(parent, None)) && (children.is_empty() || children.iter().any(is_of_text))
+    }
+
+    fn is_deleted(&self, id: Id) -> bool {
+        let Some(deletes) = self.deletes.get(&id.client) else { return false };
+        let at = deletes.partition_point(|delete| delete.end() <= id.clock);
+        deletes.get(at).is_some_and(|delete| delete.id.clock <= id.clock)
+    }
+}

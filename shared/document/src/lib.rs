@@ -1,0 +1,72 @@
+//! A document that many people edit at the same time: a text or a sheet. It uses yrs, and checks every update
+//! first.
+//!
+//! # Layout
+//!
+//! - [`update`]: an update as bytes, parsed without trust. [`validate`] checks one.
+//! - [`guard`]: checks between an update and the merge engine: [`Document`], [`rebuild`].
+//! - [`text`]: a text with its visible characters, undo, and anchors that move with the characters around
+//!   them.
+//! - [`people`]: names, colours, carets and rights of people. [`catalog`]: the list of documents.
+//! - [`undo`]: undo of an author's own edits only.
+//! - [`roots`]: names of the root types. [`other_roots`]: data beside the text or the sheets.
+//!
+//! # The way of an edit
+//!
+//! The bytes of an edit are parsed by [`update::Update::walk`], which checks that they are valid.
+//! `guard::structure` checks that the edit fits to the known edits, and if it must wait for others. Then yrs
+//! applies it under `catch_unwind`, and the window gets the changes as deltas.
+
+pub mod catalog;
+pub mod guard;
+pub mod other_roots;
+pub mod people;
+pub mod roots;
+pub mod text;
+pub mod undo;
+pub mod update;
+
+pub use guard::{Applied, Document, rebuild};
+pub use roots::META;
+use shared::protocol::state_vector::ClientId;
+pub use text::TextDocument;
+pub use update::{BadUpdate, ClockRange, UpdateFacts, validate};
+
+/// Yjs client id of documents that are only merged and read. They make no edits of their own.
+pub const READ_ONLY_CLIENT: ClientId = 0;
+
+/// Kind of a document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Kind {
+    /// A text: root `content` (Y.Text), root `meta` (Y.Map).
+    Text,
+    /// A sheet: root `sheets` (Y.Map).
+    Sheet,
+}
+
+impl Kind {
+    /// Word for the kind in `doc:{ID}:meta` and in HTTP.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Kind::Text => "text",
+            Kind::Sheet => "sheet",
+        }
+    }
+}
+
+impl std::str::FromStr for Kind {
+    type Err = UnknownKind;
+
+    fn from_str(word: &str) -> Result<Kind, UnknownKind> {
+        match word {
+            "text" => Ok(Kind::Text),
+            "sheet" => Ok(Kind::Sheet),
+            _ => Err(UnknownKind),
+        }
+    }
+}
+
+/// The word names no kind of document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a document is a text or a sheet")]
+pub struct UnknownKind;

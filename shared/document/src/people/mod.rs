@@ -1,0 +1,14 @@
+//! People in a document, as the others see them.
+//!
+//! # Layout
+//!
+//! - [`presence`]: the content of an awareness state, as we and the browser editors write it.
+//! - [`person`]: name and colour of a person. [`colors`]: a different colour for everybody.
+//! - [`access`]: the right of a person.
+
+pub mod access;
+pub mod colors;
+pub mod person;
+pub mod presence;
+
+pub use access::{Access, Role};

@@ -1,0 +1,69 @@
+//! Positions that move with the characters around them: Yjs relative positions, in the JSON form that
+//! y-codemirror and similar editors put into an awareness state.
+
+use serde::{Deserialize, Serialize};
+use shared::limits::CLOCK_MAX;
+use shared::protocol::lib0::NUMBER_MAX;
+use yrs::{Assoc, ID, IndexScope, IndexedSequence, ReadTxn, StickyIndex, TextRef};
+
+use super::CONTENT;
+
+/// A position in a text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Anchor {
+    /// The nested type that contains it, or `None` if it is in a root type.
+    #[serde(rename = "type", default)]
+    nested: Option<AnchorId>,
+    /// The root type that contains it.
+    #[serde(default)]
+    tname: Option<String>,
+    /// The character to which it is attached, or `None` at the end of the text.
+    #[serde(default)]
+    item: Option<AnchorId>,
+    /// If negative, it is attached to the character before it.
+    #[serde(default)]
+    assoc: i32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct AnchorId {
+    client: u64,
+    clock: u32,
+}
+
+/// Neighbour to which a position is attached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    /// The character before it. Text inserted here comes after the position.
+    Before,
+    /// The character after it. Text inserted here comes before the position.
+    After,
+}
+
+impl Anchor {
+    /// Makes the anchor of a position, in UTF-16 units.
+    pub(super) fn at<T: ReadTxn>(content: &TextRef, txn: &T, unit: u32, side: Side) -> Anchor {
+        let (assoc, number) = match side {
+            Side::Before => (Assoc::Before, -1),
+            Side::After => (Assoc::After, 0),
+        };
+        let item = content.sticky_index(txn, unit, assoc).and_then(|index| index.id().copied());
+        let item = item.map(|id| AnchorId { client: id.client.get(), clock: id.clock });
+        Anchor { nested: None, tname: Some(CONTENT.to_owned()), item, assoc: number }
+    }
+
+    /// Returns its current position, in UTF-16 units, or `None` if it is not in this text or not known yet.
+    pub(super) fn unit<T: ReadTxn>(&self, content: &TextRef, txn: &T) -> Option<u32> {
+        let assoc = if self.assoc < 0 { Assoc::Before } else { Assoc::After };
+        let scope = match (self.item, &self.tname) {
+            (Some(id), _) if id.client <= NUMBER_MAX && id.clock < CLOCK_MAX => {
+                IndexScope::Relative(ID::new(yrs::ClientID::new(id.client), id.clock))
+            }
+            (None, Some(name)) if name == CONTENT => IndexScope::Root(CONTENT.into()),
+            _ => return None,
+        };
+        let offset = StickyIndex::new(scope, assoc).get_offset(txn)?;
+        let here: &yrs::branch::Branch = content.as_ref();
+        (offset.branch == yrs::branch::BranchPtr::from(here)).then_some(offset.index)
+    }
+}

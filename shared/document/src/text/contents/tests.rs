@@ -1,0 +1,151 @@
+//! Tests documents as other programs write them.
+
+use serde_json::json;
+use yrs::{
+    Any, Array, ArrayPrelim, Doc, Map, MapPrelim, ReadTxn, Text, TextPrelim, Transact, TransactionMut,
+    WriteTxn, XmlElementPrelim, XmlFragment, XmlTextPrelim,
+};
+
+use super::*;
+use crate::{Kind, text};
+
+fn document(write: impl FnOnce(&mut TransactionMut<'_>)) -> Document {
+    let doc = Doc::with_client_id(1);
+    write(&mut doc.transact_mut());
+    let state = doc.transact().encode_state_as_update_v1(&yrs::StateVector::default());
+    Document::load(Kind::Text, 2, &state).unwrap()
+}
+
+fn read(write: impl FnOnce(&mut TransactionMut<'_>)) -> (String, Value, bool) {
+    let document = document(write);
+    let contents = Contents::read(&document).unwrap();
+    assert_eq!(text::plain(&document).unwrap(), contents.text());
+    (contents.text(), contents.types().clone().into(), contents.is_plain_text())
+}
+
+#[test]
+fn paragraphs_and_headings_are_lines_and_markup() {
+    let (text, types, is_plain) = read(|txn| {
+        let page = txn.get_or_insert_xml_fragment("default");
+        let heading =
+            page.push_back(txn, XmlElementPrelim::new("heading", [XmlTextPrelim::new("Plan").into()]));
+        yrs::Xml::insert_attribute(&heading, txn, "level", 2);
+        let paragraph = page.push_back(txn, XmlElementPrelim::empty("paragraph"));
+        let words = paragraph.push_back(txn, XmlTextPrelim::new("Buy milk"));
+        words.format(txn, 4, 4, [("bold".into(), Any::Map(Default::default()))].into());
+        paragraph.push_back(txn, XmlElementPrelim::empty("hardBreak"));
+        paragraph.push_back(txn, XmlTextPrelim::new("and bread"));
+        page.push_back(txn, XmlElementPrelim::empty("paragraph"));
+        txn.get_or_insert_map("config").insert(txn, "loaded", true);
+    });
+    assert_eq!(text, "Plan\nBuy milk\nand bread\n", "data beside words are left out");
+    let markup = "<heading level=\"2\">Plan</heading><paragraph>Buy <bold>milk</bold><hardbreak></hardbreak>and \
+                  bread</paragraph><paragraph></paragraph>";
+    assert_eq!(types, json!({ "config": { "loaded": true }, "default": markup }));
+    assert!(!is_plain);
+}
+
+#[test]
+fn a_text_with_formats_and_pictures_reads_as_its_letters_and_as_a_delta() {
+    let (text, types, is_plain) = read(|txn| {
+        let quill = txn.get_or_insert_text("quill");
+        quill.insert(txn, 0, "Hello world\n");
+        quill.insert_embed(txn, 5, Any::from_json(r#"{"image":"a.png"}"#).unwrap());
+        quill.format(txn, 0, 5, [("bold".into(), true.into())].into());
+    });
+    assert_eq!(text, "Hello world\n");
+    let delta = json!([
+        { "insert": "Hello", "attributes": { "bold": true } },
+        { "insert": { "image": "a.png" } },
+        { "insert": " world\n" },
+    ]);
+    assert_eq!(types, json!({ "quill": delta }));
+    assert!(!is_plain);
+}
+
+#[test]
+fn maps_and_arrays_without_any_text_are_json() {
+    let cards = |txn: &mut TransactionMut<'_>| {
+        let cards = txn.get_or_insert_array("cards");
+        cards.push_back(txn, MapPrelim::from([("title", "Paint"), ("column", "todo")]));
+        cards.push_back(txn, 1.5);
+        txn.get_or_insert_map("meta").insert(txn, "title", "Board");
+    };
+    let (text, types, is_plain) = read(cards);
+    let held = json!([{ "title": "Paint", "column": "todo" }, 1.5]);
+    assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), json!({ "cards": held }));
+    assert_eq!((&types["cards"], &types["meta"]), (&held, &json!({ "title": "Board" })));
+    assert!(!is_plain);
+    let (text, ..) = read(|txn| {
+        cards(txn);
+        let pages = txn.get_or_insert_map("pages");
+        pages.insert(txn, "b", TextPrelim::new("second"));
+        pages.insert(txn, "a", TextPrelim::new("first"));
+    });
+    assert_eq!(text, "first\nsecond", "texts in a map are read, whatever else there is");
+}
+
+#[test]
+fn a_text_with_data_beside_it_is_a_plain_text_and_one_with_another_text_is_not() {
+    let (text, _, is_plain) = read(|txn| {
+        txn.get_or_insert_text("content").insert(txn, 0, "letters");
+        txn.get_or_insert_map("settings").insert(txn, "font", "serif");
+    });
+    assert_eq!((&text[..], is_plain), ("letters", true));
+    let (text, _, is_plain) = read(|txn| {
+        txn.get_or_insert_text("a").insert(txn, 0, "other");
+        txn.get_or_insert_text("content").insert(txn, 0, "letters");
+    });
+    assert_eq!((&text[..], is_plain), ("letters\nother", false));
+    let (text, _, is_plain) = read(|txn| {
+        let content = txn.get_or_insert_text("content");
+        content.insert(txn, 0, "letters");
+        content.remove_range(txn, 0, 7);
+        txn.get_or_insert_map("settings").insert(txn, "font", "serif");
+    });
+    assert!(is_plain, "it was written as a text: {text}");
+    assert!(read(|_| {}).0.is_empty());
+}
+
+#[test]
+fn an_array_in_content_is_read_and_can_still_be_merged_with_letters() {
+    let (text, types, is_plain) = read(|txn| {
+        let list = txn.get_or_insert_array("content");
+        list.insert(txn, 0, ArrayPrelim::from([1, 2]));
+        list.insert_range(txn, 0, ["one", "two"]);
+    });
+    assert_eq!(types, json!({ "content": ["one", "two", [1, 2]] }));
+    assert_eq!(serde_json::from_str::<Value>(&text).unwrap(), types);
+    assert!(!is_plain, "what is typed would stand among its values");
+}
+
+#[test]
+fn letters_in_lists_in_lists_are_read_at_once() {
+    let (text, ..) = read(|txn| {
+        let mut list = txn.get_or_insert_array("outline");
+        for _ in 0..100 {
+            list = list.push_back(txn, ArrayPrelim::default());
+        }
+        list.push_back(txn, TextPrelim::new("deep"));
+    });
+    assert_eq!(text, "deep");
+}
+
+#[test]
+fn formats_and_attributes_that_would_fill_the_memory_are_said_to_be_too_long() {
+    let (text, types, _) = read(|txn| {
+        let letters = txn.get_or_insert_text("formats");
+        letters.insert(txn, 0, &"ab".repeat(1_000));
+        letters.format(txn, 0, 2_000, [("comment".into(), "long ".repeat(50_000).into())].into());
+        (0..1_000).for_each(|at| letters.format(txn, 2 * at, 1, [("bold".into(), true.into())].into()));
+        let mut map = txn.get_or_insert_map("attributes");
+        for _ in 0..30 {
+            let element = map.insert(txn, "element", XmlElementPrelim::empty("p"));
+            map = yrs::Xml::insert_attribute(&element, txn, "data", MapPrelim::default());
+        }
+    });
+    assert_eq!(text.len(), 2_000);
+    for name in ["formats", "attributes"] {
+        assert!(types[name]["error"].as_str().unwrap().contains("too long"), "{name}");
+    }
+}

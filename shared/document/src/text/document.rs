@@ -1,0 +1,208 @@
+//! A text document as a window uses it: local edits by position, remote edits as steps, undo, and anchors.
+
+use shared::protocol::state_vector::ClientId;
+use yrs::{Map, MapRef, Text, TextRef, Transact, WriteTxn};
+
+use super::anchor::{Anchor, Side};
+use super::contents::Contents;
+use super::delta::Delta;
+use super::observed::{self, Changes};
+use super::visible::VisibleText;
+use super::{CONTENT, with_lf};
+use crate::guard::{Applied, Broken, Document};
+use crate::undo::{Direction, Undo};
+use crate::update::BadUpdate;
+use crate::{Kind, META};
+
+/// A text document with its visible text. Positions count Unicode scalars.
+pub struct TextDocument {
+    document: Document,
+    content: TextRef,
+    meta: MapRef,
+    visible: VisibleText,
+    observed: Changes,
+    undo: Undo,
+    /// The last edit, if it has typed one character: that one, and the position after it.
+    typed: Option<(char, usize)>,
+}
+
+/// A change by undo or redo.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TextChange {
+    /// The update to publish.
+    pub update: Vec<u8>,
+    /// The steps for the visible text.
+    pub steps: Vec<Delta>,
+}
+
+impl TextDocument {
+    /// Makes an empty text. For `client`, see [`Document::new`].
+    pub fn new(client: ClientId) -> Result<TextDocument, Broken> {
+        TextDocument::of(Document::new(Kind::Text, client))
+    }
+
+    /// Loads a text from a snapshot.
+    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, BadUpdate> {
+        let document = Document::load(Kind::Text, client, snapshot)?;
+        TextDocument::of(document).map_err(|Broken| BadUpdate::Engine)
+    }
+
+    /// Makes a text from a document of kind text.
+    pub fn of(document: Document) -> Result<TextDocument, Broken> {
+        let (content, meta) = {
+            let mut txn = document.doc().try_transact_mut().map_err(|_| Broken)?;
+            (txn.get_or_insert_text(CONTENT), txn.get_or_insert_map(META))
+        };
+        let visible = document.read(|txn| VisibleText::new(&observed::letters(&content, txn)))?;
+        let observed = observed::observe(&content);
+        let undo = Undo::new(&document, &content, None);
+        Ok(TextDocument { document, content, meta, visible, observed, undo, typed: None })
+    }
+
+    /// Returns the underlying document.
+    pub fn document(&self) -> &Document {
+        &self.document
+    }
+
+    /// Returns the visible text. A clone is cheap, and does not change with later edits.
+    pub fn visible(&self) -> &VisibleText {
+        &self.visible
+    }
+
+    /// Returns the document's text if another program keeps it outside of `content`, for example as rich text
+    /// or maps. Edits made here would then create a second text beside it.
+    pub fn elsewhere(&self) -> Result<Option<String>, Broken> {
+        if self.document.others() == 0 {
+            return Ok(None);
+        }
+        let contents = Contents::read(&self.document)?;
+        Ok((!contents.is_plain_text()).then(|| contents.text()))
+    }
+
+    /// Deletes `deleted` scalars at `at` and inserts a text there. Positions after the end are moved to the
+    /// end. Returns the update to publish, if something changed. `now_ms` groups edits into steps of undo.
+    pub fn splice(
+        &mut self,
+        at: usize,
+        deleted: usize,
+        inserted: &str,
+        now_ms: u64,
+    ) -> Result<Option<Vec<u8>>, Broken> {
+        let inserted = with_lf(inserted);
+        let at = at.min(self.visible.len());
+        let deleted = deleted.min(self.visible.len() - at);
+        self.choose_step(inserted.parse().ok(), at, now_ms);
+        let unit = self.visible.utf16_of(at);
+        let units = self.visible.utf16_of(at + deleted) - unit;
+        let content = &self.content;
+        let outcome = self.document.edit(|txn| {
+            let unit = unit as u32;
+            if units > 0 {
+                content.remove_range(txn, unit, units as u32);
+            }
+            if !inserted.is_empty() {
+                content.insert(txn, unit, &inserted);
+            }
+        });
+        let ((), update) = self.checked(outcome)?;
+        self.visible.splice(at, deleted, &inserted);
+        Ok(update)
+    }
+
+    /// A typed word with the spaces after it is one step of undo, however long it takes. Other edits are one
+    /// step until there is a pause.
+    fn choose_step(&mut self, typed: Option<char>, at: usize, now_ms: u64) {
+        match std::mem::replace(&mut self.typed, typed.map(|new| (new, at + 1))).zip(typed) {
+            Some(((last, _), new)) if last.is_whitespace() && !new.is_whitespace() => self.end_undo_step(),
+            Some(((_, end), _)) if end == at => return,
+            _ => {}
+        }
+        self.undo.tick(now_ms);
+    }
+
+    /// Applies updates of others in one transaction. Returns the steps for the visible text, and the result
+    /// of each update.
+    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Delta>, Vec<Result<Applied, BadUpdate>>) {
+        let results = self.document.apply_all(updates);
+        if self.document.is_broken() {
+            self.undo.abandon();
+            return (Vec::new(), results);
+        }
+        (self.take_observed().unwrap_or_default(), results)
+    }
+
+    /// Undoes the last step of the user's own edits.
+    pub fn undo(&mut self) -> Result<Option<TextChange>, Broken> {
+        self.go(Direction::Undo)
+    }
+
+    /// Redoes the last undone step.
+    pub fn redo(&mut self) -> Result<Option<TextChange>, Broken> {
+        self.go(Direction::Redo)
+    }
+
+    /// Returns true if there is a step to undo.
+    pub fn can_undo(&self) -> bool {
+        self.undo.can(Direction::Undo)
+    }
+
+    /// Returns true if there is a step to redo.
+    pub fn can_redo(&self) -> bool {
+        self.undo.can(Direction::Redo)
+    }
+
+    /// Ends the current step of undo, for example because the caret was moved.
+    pub fn end_undo_step(&mut self) {
+        self.undo.end_step(&self.document, &self.content);
+    }
+
+    /// Makes the anchor of a position.
+    pub fn anchor(&self, at: usize, side: Side) -> Result<Anchor, Broken> {
+        let unit = self.visible.utf16_of(at) as u32;
+        self.document.read(|txn| Anchor::at(&self.content, txn, unit, side))
+    }
+
+    /// Returns the current position of an anchor, or `None` if it is not in this text or not known yet.
+    pub fn position(&self, anchor: &Anchor) -> Option<usize> {
+        let unit = self.document.read(|txn| anchor.unit(&self.content, txn)).ok()??;
+        Some(self.visible.scalar_of_utf16(unit as usize))
+    }
+
+    /// Returns a text from `meta`.
+    pub fn meta(&self, key: &str) -> Option<String> {
+        let value = self.document.read(|txn| self.meta.get(txn, key)).ok()??;
+        value.cast::<String>().ok()
+    }
+
+    /// Sets a text in `meta`. Returns the update to publish.
+    pub fn set_meta(&mut self, key: &str, value: &str) -> Result<Option<Vec<u8>>, Broken> {
+        let meta = &self.meta;
+        let outcome = self.document.edit(|txn| {
+            meta.insert(txn, key, value);
+        });
+        Ok(self.checked(outcome)?.1)
+    }
+
+    fn go(&mut self, direction: Direction) -> Result<Option<TextChange>, Broken> {
+        let outcome = self.undo.go(direction, &mut self.document);
+        let update = self.checked(outcome)?;
+        let steps = self.take_observed()?;
+        Ok(update.map(|update| TextChange { update, steps }))
+    }
+
+    fn take_observed(&mut self) -> Result<Vec<Delta>, Broken> {
+        let changes = std::mem::take(&mut *self.observed.lock());
+        if changes.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (content, document, visible) = (&self.content, &self.document, &mut self.visible);
+        document.read(|txn| {
+            let len = content.len(txn) as usize;
+            observed::take(visible, changes, len, || observed::letters(content, txn))
+        })
+    }
+
+    fn checked<T>(&mut self, outcome: Result<T, Broken>) -> Result<T, Broken> {
+        outcome.inspect_err(|_| self.undo.abandon())
+    }
+}

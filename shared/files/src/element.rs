@@ -1,0 +1,89 @@
+//! Small pieces of XML as trees. Names have no namespaces.
+
+use quick_xml::escape::{resolve_predefined_entity, unescape};
+use quick_xml::events::{BytesStart, Event};
+use shared::limits::FILE_NESTING_MAX;
+
+use super::FileError;
+use super::package::{Package, attribute, damaged};
+
+/// An element with everything in it.
+pub(super) struct Element {
+    pub(super) start: BytesStart<'static>,
+    pub(super) children: Vec<Element>,
+    /// Its own text, without that of its children.
+    pub(super) text: String,
+}
+
+impl Element {
+    pub(super) fn name(&self) -> &str {
+        self.start.local_name().into_inner()
+    }
+
+    pub(super) fn attribute(&self, name: &str) -> Option<String> {
+        Some(unescape(&attribute(&self.start, name)?).ok()?.into_owned())
+    }
+
+    pub(super) fn child(&self, name: &str) -> Option<&Element> {
+        self.children.iter().find(|child| child.name() == name)
+    }
+
+    /// Returns the attribute `val` of a child. Files have most settings in this form.
+    pub(super) fn setting(&self, name: &str) -> Option<String> {
+        self.child(name)?.attribute("val")
+    }
+
+    /// Returns the outermost elements with this name, at any depth.
+    pub(super) fn all(&self, name: &str) -> Vec<&Element> {
+        let children = self.children.iter();
+        children.flat_map(|child| if child.name() == name { vec![child] } else { child.all(name) }).collect()
+    }
+
+    /// Returns the texts of these elements, joined.
+    pub(super) fn texts(&self, name: &str) -> String {
+        self.all(name).into_iter().map(|element| &*element.text).collect()
+    }
+}
+
+impl Package<'_> {
+    /// Visits the outermost elements of a part that have one of these names. A missing part has none.
+    pub(super) fn trees(
+        &mut self,
+        part: &str,
+        names: &[&str],
+        mut visit: impl FnMut(Element),
+    ) -> Result<(), FileError> {
+        let mut open: Vec<Element> = Vec::new();
+        self.events(part, |event| {
+            match (event, open.last_mut()) {
+                (Event::Start(start), parent)
+                    if parent.is_some() || names.contains(&start.local_name().as_ref()) =>
+                {
+                    if open.len() >= FILE_NESTING_MAX {
+                        return Err(damaged("its XML is nested too deep"));
+                    }
+                    open.push(Element {
+                        start: start.into_owned(),
+                        children: Vec::new(),
+                        text: String::new(),
+                    });
+                }
+                (Event::Text(text), Some(element)) => element.text.push_str(&text.xml10_content()),
+                (Event::CData(text), Some(element)) => element.text.push_str(&text.xml10_content()),
+                (Event::GeneralRef(reference), Some(element)) => {
+                    match resolve_predefined_entity(&reference) {
+                        Some(text) => element.text.push_str(text),
+                        None => element.text.extend(reference.resolve_char_ref().map_err(damaged)?),
+                    }
+                }
+                (Event::End(_), _) => match (open.pop(), open.last_mut()) {
+                    (Some(element), Some(parent)) => parent.children.push(element),
+                    (Some(element), None) => visit(element),
+                    (None, _) => {}
+                },
+                _ => {}
+            }
+            Ok(())
+        })
+    }
+}

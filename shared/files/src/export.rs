@@ -1,0 +1,95 @@
+//! Makes a file from a document.
+
+use std::sync::Arc;
+use std::thread;
+
+use rustidocs_calc::computer::{Batch, Computed, Computer, Outcome};
+use rustidocs_calc::input::{Input, WorkbookInput};
+use rustidocs_calc::process::{EngineProcess, ProcessHandle};
+use rustidocs_calc::view::export::to_csv;
+use rustidocs_calc::{Program, STACK_BYTES, Values};
+use rustidocs_sheet::{Area, Position, Sheet, Workbook};
+use shared::limits::CALCULATION_SECONDS_MAX;
+
+use super::losses::{Losses, Lost};
+use super::{FileError, Format, xlsx};
+
+/// A file, and the parts of the document that it does not keep.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Exported {
+    /// The bytes of the file.
+    pub bytes: Vec<u8>,
+    /// Parts that are not kept.
+    pub losses: Losses,
+}
+
+/// Makes a file. `values` are those of all formulas. A csv or tsv file has one sheet: the one with the name
+/// `sheet`, or the first one.
+pub fn export(
+    workbook: &Workbook,
+    values: &Values,
+    format: Format,
+    sheet: Option<&str>,
+) -> Result<Exported, FileError> {
+    let (bytes, losses) = match format {
+        Format::Ods => return Err(FileError::OnlyRead),
+        Format::Xlsx => xlsx::write(workbook, values, arrays(workbook, values)?)?,
+        Format::Csv => csv(workbook, values, sheet, ',')?,
+        Format::Tsv => csv(workbook, values, sheet, '\t')?,
+    };
+    Ok(Exported { bytes, losses })
+}
+
+fn csv(
+    workbook: &Workbook,
+    values: &Values,
+    name: Option<&str>,
+    separator: char,
+) -> Result<(Vec<u8>, Losses), FileError> {
+    let mut losses = Losses::default();
+    let sheet = match name {
+        Some(name) => workbook.sheet_named(name).ok_or_else(|| FileError::NoSheet(name.to_owned()))?,
+        None => {
+            losses.add(Lost::Sheets, workbook.sheets().len().saturating_sub(1));
+            workbook.sheets().first().ok_or_else(|| FileError::NoSheet("1".to_owned()))?
+        }
+    };
+    let csv =
+        to_csv(sheet, values, separator).map_err(|why| FileError::TooLarge(format!("{why}: choose xlsx")))?;
+    Ok((csv.into_bytes(), losses))
+}
+
+/// Returns the areas of several cells that formulas fill, for each sheet. Only the engine knows them, so it
+/// computes again if there are any.
+fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileError> {
+    let spills = |sheet: &Sheet| values.cells(sheet.id()).any(|key| sheet.cell(key).is_none());
+    let mut areas: Vec<Vec<Area>> = vec![Vec::new(); workbook.sheets().len()];
+    if !workbook.sheets().iter().any(spills) {
+        return Ok(areas);
+    }
+    let input = Arc::new(WorkbookInput::of(workbook));
+    let outcome = compute(&input, CALCULATION_SECONDS_MAX).ok_or(FileError::Limit)?;
+    for Computed { sheet, row, col, .. } in outcome.values {
+        let Some((cells, areas)) = input.sheets.get(sheet).zip(areas.get_mut(sheet)) else { continue };
+        // The cells of an area come one after the other. The first one has the formula.
+        match areas.last_mut() {
+            Some(area) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(Input::is_formula) => {
+                (area.last_row, area.last_col) = (area.last_row.max(row), area.last_col.max(col));
+            }
+            _ => areas.push(Area::cell(Position { row, col })),
+        }
+    }
+    areas.iter_mut().for_each(|areas| areas.retain(|area| area.cells() > 1));
+    Ok(areas)
+}
+
+/// Computes all formulas once, in at most so many seconds.
+pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Outcome> {
+    let batch = Batch { load: Some(workbook.clone()), edits: Vec::new() };
+    if let Some(program) = Program::own() {
+        let program = Program { seconds, ..program };
+        return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok();
+    }
+    let engine = thread::Builder::new().stack_size(STACK_BYTES);
+    engine.spawn(move || Computer::default().compute(batch)).ok()?.join().ok()?.ok()
+}

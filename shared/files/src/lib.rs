@@ -1,0 +1,110 @@
+//! Files of other spreadsheet programs: xlsx, ods, csv and tsv.
+//!
+//! A file may be damaged or hostile. So a service or a window calls [`process::read`], which reads it in a
+//! separate process with limited memory and time.
+//!
+//! # Layout
+//!
+//! - [`import`]: makes the updates of a new document from a file. [`process`]: the same in a process of its
+//!   own.
+//! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
+//! - [`losses`]: parts of a file or document that the other one cannot keep.
+//! - `package`: files inside an xlsx file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
+//! - `moment`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
+//! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
+//! - [`text`]: reads csv and tsv, and guesses how they are written.
+//!
+//! [`Book`](rustidocs_sheet::book::Book) is the form between a document and all of these.
+
+mod arrays;
+mod comparison;
+pub mod convert;
+mod element;
+pub mod export;
+pub mod import;
+pub mod losses;
+mod moment;
+mod ods;
+mod package;
+pub mod process;
+pub mod text;
+mod xlsx;
+
+pub use convert::{convert, values};
+pub use export::export;
+pub use import::{Imported, Options};
+pub use losses::Losses;
+pub use process::serve_if_asked;
+use serde::{Deserialize, Serialize};
+
+/// A kind of file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Format {
+    /// Office Open XML (ECMA-376), as Excel writes it.
+    Xlsx,
+    /// OpenDocument, as LibreOffice writes it. It can only be read.
+    Ods,
+    /// Values with commas between them.
+    Csv,
+    /// Values with tabs between them.
+    Tsv,
+}
+
+impl Format {
+    /// Returns the format of a file with this name.
+    pub fn of_name(name: &str) -> Option<Format> {
+        let (_, ending) = name.rsplit_once('.')?;
+        [Format::Xlsx, Format::Ods, Format::Csv, Format::Tsv]
+            .into_iter()
+            .find(|format| format.as_str().eq_ignore_ascii_case(ending))
+    }
+
+    /// Returns the ending of names, without the point.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Format::Xlsx => "xlsx",
+            Format::Ods => "ods",
+            Format::Csv => "csv",
+            Format::Tsv => "tsv",
+        }
+    }
+
+    /// Returns the media type.
+    pub fn content_type(self) -> &'static str {
+        match self {
+            Format::Xlsx => "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+            Format::Ods => "application/vnd.oasis.opendocument.spreadsheet",
+            Format::Csv => "text/csv; charset=utf-8",
+            Format::Tsv => "text/tab-separated-values; charset=utf-8",
+        }
+    }
+}
+
+/// Reasons why a file cannot be read or written.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum FileError {
+    /// It is no spreadsheet.
+    #[error("this is no spreadsheet that can be read: xlsx, ods, csv and tsv are")]
+    Unknown,
+    /// It has the form of Excel 97, or is encrypted, which looks the same.
+    #[error("this file is protected by a password, or older than 2007: save it as xlsx without a password")]
+    Locked,
+    /// It cannot be understood. The text says what is wrong.
+    #[error("the file is damaged: {0}")]
+    Damaged(String),
+    /// It has too much of something.
+    #[error("the file is too large: {0}")]
+    TooLarge(String),
+    /// The process that read it ended.
+    #[error("the file is damaged, or needs too much memory or time")]
+    Limit,
+    /// There is no such sheet.
+    #[error("there is no sheet {0}")]
+    NoSheet(String),
+    /// Files of this kind are only read.
+    #[error("this kind of file cannot be written: xlsx, csv and tsv can")]
+    OnlyRead,
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,242 @@
+//! OpenDocument sheets, as LibreOffice writes them (ODF 1.2). Their values, formulas and names are read.
+
+use std::collections::BTreeMap;
+use std::io::Cursor;
+
+use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
+use quick_xml::escape::unescape;
+use quick_xml::events::Event;
+use rustidocs_sheet::book::{Book, BookCell, BookSheet};
+use rustidocs_sheet::{Area, Locale, Position, Style, Typed};
+use shared::limits::SHEET_ROWS_MAX;
+
+use super::arrays::Arrays;
+use super::losses::{Losses, Lost};
+use super::package::{Package, attribute, damaged, number};
+use super::{FileError, moment};
+
+/// Reads a file.
+pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileError> {
+    // Checks the size.
+    let mut package = Package::open(file)?;
+    let (mut book, mut losses) = (Book::default(), Losses::default());
+    losses.add(Lost::Looks, 1);
+    losses.add(Lost::Pictures, package.count("Pictures/"));
+    losses.add(
+        Lost::Charts,
+        package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
+    );
+    count_lost(&mut package, &mut losses)?;
+    let arrays = arrays(&mut package)?;
+    let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(refused)?;
+    for sheet in workbook.sheets_metadata().to_vec() {
+        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
+        let values = workbook.worksheet_range(&sheet.name).map_err(refused)?;
+        let formulas = workbook.worksheet_formula(&sheet.name).map_err(refused)?;
+        let mut cells: BTreeMap<Position, BookCell> = BTreeMap::new();
+        let mut styles = Vec::new();
+        let place = |start: Option<(u32, u32)>, row: usize, col: usize| {
+            let (first_row, first_col) = start.unwrap_or_default();
+            Position { row: first_row as usize + row, col: first_col as usize + col }
+        };
+        for (row, col, value) in values.used_cells() {
+            let at = place(values.start(), row, col);
+            let (value, formula) = match value {
+                Data::Error(error) => (Typed::Text(error.to_string()), Some(format!("={error}"))),
+                value => (content(value), None),
+            };
+            if let Typed::Number(_, Some(format)) = &value {
+                // The file has its own format for the date, but its value is enough.
+                let format = format.replace("yyyy-mm-dd", &locale.date_format());
+                let style = Style { number_format: Some(format), ..Style::default() };
+                let known = book.styles.iter().position(|known| *known == style);
+                styles.push((at, known.unwrap_or(book.styles.len())));
+                book.styles.extend(known.is_none().then_some(style));
+            }
+            cells.insert(at, BookCell { at, value, formula });
+        }
+        for (row, col, formula) in formulas.used_cells() {
+            let at = place(formulas.start(), row, col);
+            let cell = cells.entry(at).or_insert(BookCell { at, value: Typed::Nothing, formula: None });
+            cell.formula = typed(formula);
+            losses.add(Lost::Formulas, usize::from(cell.formula.is_none()));
+        }
+        let mut cells = cells.into_values().collect();
+        let arrays = arrays.get(&sheet.name).map(|arrays| arrays.spill(&mut cells, &mut losses));
+        let arrays = arrays.unwrap_or_default();
+        book.sheets.push(BookSheet { name: sheet.name, cells, styles, arrays, ..BookSheet::default() });
+    }
+    let names = workbook.defined_names().iter();
+    let named = names.filter_map(|(name, area)| Some((name.clone(), format!("={}", reference(area)?))));
+    book.names = named.collect();
+    losses.add(Lost::Names, workbook.defined_names().len() - book.names.len());
+    Ok((book, losses))
+}
+
+/// Returns the array formulas by the names of their sheets.
+fn arrays(package: &mut Package<'_>) -> Result<BTreeMap<String, Arrays>, FileError> {
+    let mut found: BTreeMap<String, Arrays> = BTreeMap::new();
+    let (mut sheet, mut at, mut next_row) = (String::new(), Position::default(), 0);
+    package.elements("content.xml", |element| {
+        let count = |name: &str| number::<usize>(element, name).map(|count| count.clamp(1, SHEET_ROWS_MAX));
+        match element.local_name().as_ref() {
+            "table" => {
+                let name = attribute(element, "name").unwrap_or_default();
+                (sheet, next_row) = (unescape(&name).map_err(damaged)?.into_owned(), 0);
+            }
+            "table-row" => {
+                at = Position { row: next_row, col: 0 };
+                next_row += count("number-rows-repeated").unwrap_or(1);
+            }
+            "table-cell" | "covered-table-cell" => {
+                if let Some(rows) = count("number-matrix-rows-spanned") {
+                    let cols = count("number-matrix-columns-spanned").unwrap_or(1);
+                    let last = Position { row: at.row + rows - 1, col: at.col + cols - 1 };
+                    found.entry(sheet.clone()).or_default().add(Area::between(at, last), true)?;
+                }
+                at.col += count("number-columns-repeated").unwrap_or(1);
+            }
+            _ => {}
+        }
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+/// Counts the parts around the values that are not kept.
+fn count_lost(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
+    package.elements("content.xml", |element| {
+        match element.local_name().as_ref() {
+            "annotation" => losses.add(Lost::Notes, 1),
+            "conditional-format" => losses.add(Lost::ConditionalFormats, 1),
+            "content-validation" => losses.add(Lost::InputRules, 1),
+            "table-row-group" | "table-column-group" => losses.add(Lost::Groups, 1),
+            "filter" => losses.add(Lost::Filters, 1),
+            "a" => losses.add(Lost::Links, 1),
+            "data-pilot-table" => losses.add(Lost::PivotTables, 1),
+            _ => {}
+        }
+        Ok(())
+    })?;
+    // The value 2 of these settings means frozen lines.
+    let mut is_split = false;
+    package.events("settings.xml", |event| {
+        match event {
+            Event::Start(element) => {
+                let name = attribute(&element, "name");
+                is_split = matches!(name.as_deref(), Some("HorizontalSplitMode" | "VerticalSplitMode"));
+            }
+            Event::Text(text) if is_split && *text == *"2" => losses.add(Lost::FrozenLines, 1),
+            Event::End(_) => is_split = false,
+            _ => {}
+        }
+        Ok(())
+    })
+}
+
+fn content(value: &Data) -> Typed {
+    match value {
+        Data::Int(number) => Typed::Number(*number as f64, None),
+        Data::Float(number) if number.is_finite() => Typed::Number(*number, None),
+        Data::DateTime(moment) => Typed::Number(moment.as_f64(), None),
+        Data::DateTimeIso(text) | Data::DurationIso(text) => moment::read(text.clone()),
+        Data::String(text) => Typed::Text(text.clone()),
+        Data::Bool(value) => Typed::Bool(*value),
+        Data::Error(error) => Typed::Text(error.to_string()),
+        Data::Float(_) | Data::Empty => Typed::Nothing,
+    }
+}
+
+/// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file, or to
+/// a range of sheets.
+fn typed(formula: &str) -> Option<String> {
+    let (_, mut rest) = formula.split_once('=')?;
+    let mut out = String::from("=");
+    let (mut is_quoted, mut braces) = (false, 0);
+    while let Some(c) = rest.chars().next() {
+        // Functions that are not in the standard have the name of their first maker.
+        if let Some(after) = rest.strip_prefix("COM.MICROSOFT.").filter(|_| !is_quoted) {
+            rest = after;
+            continue;
+        }
+        rest = &rest[c.len_utf8()..];
+        match c {
+            '"' => is_quoted = !is_quoted,
+            '[' if !is_quoted => {
+                let end = rest.find(']')?;
+                out.push_str(&reference(&rest[..end])?);
+                rest = &rest[end + 1..];
+                continue;
+            }
+            '{' if !is_quoted => braces += 1,
+            '}' if !is_quoted => braces -= 1,
+            _ => {}
+        }
+        out.push(match c {
+            // In a constant array, `;` stands between columns and `|` between rows.
+            ';' if !is_quoted => ',',
+            '|' if !is_quoted && braces > 0 => ';',
+            c => c,
+        });
+    }
+    Some(out)
+}
+
+/// Converts a reference such as `.A1`, `$Sheet2.A1:.B2` or `'It''s'.A1`.
+fn reference(text: &str) -> Option<String> {
+    if text.starts_with('#') {
+        return Some("#REF!".to_owned());
+    }
+    let (mut out, mut first_sheet) = (String::new(), "");
+    for (at, part) in corners(text).into_iter().enumerate() {
+        let (sheet, cell) = part.rsplit_once('.')?;
+        if sheet.contains('#') {
+            return None;
+        }
+        match (at, sheet.strip_prefix('$').unwrap_or(sheet)) {
+            (0, "") => {}
+            (0, sheet) => {
+                first_sheet = sheet;
+                let name = sheet.trim_matches('\'');
+                out.push_str(&format!("'{name}'!"));
+            }
+            (_, sheet) if sheet.is_empty() || sheet == first_sheet => out.push(':'),
+            _ => return None,
+        }
+        out.push_str(cell);
+    }
+    Some(out)
+}
+
+/// Splits a reference at the colon outside of quotes.
+fn corners(text: &str) -> Vec<&str> {
+    let mut is_quoted = false;
+    text.split(|c| {
+        is_quoted ^= c == '\'';
+        c == ':' && !is_quoted
+    })
+    .collect()
+}
+
+fn refused(error: OdsError) -> FileError {
+    if let OdsError::Password = error { FileError::Locked } else { damaged(error) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formulas_become_those_that_people_type() {
+        for (theirs, ours) in [
+            ("of:=SUM([.A1:.B2];1)", Some("=SUM(A1:B2,1)")),
+            ("of:=[$'It''s: 1.5'.$A$1]&\";[.A1]\"", Some("='It''s: 1.5'!$A$1&\";[.A1]\"")),
+            ("of:=SUM({1;2|3;4})", Some("=SUM({1,2;3,4})")),
+            ("of:=COM.MICROSOFT.CONCAT([$Jan.A1:$Jan.A2])", Some("=CONCAT('Jan'!A1:A2)")),
+            ("of:=SUM([$Jan.A1:$Mar.A1])", None),
+            ("of:=['file:///a.ods'#$Sheet1.A1]", None),
+        ] {
+            assert_eq!(typed(theirs).as_deref(), ours);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Everything around the values of a sheet: styles, sizes, frozen lines and merged cells. Counts the parts
+//! that are not kept.
+
+use quick_xml::events::BytesStart;
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::book::BookLines;
+use rustidocs_sheet::outline::Levels;
+use rustidocs_sheet::{Area, Axis, Position};
+use shared::limits::{
+    FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX,
+    SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX, SHEET_ROWS_MAX,
+};
+
+use super::address::areas;
+use super::{DIGIT_PIXELS, POINT_PIXELS};
+use crate::FileError;
+use crate::arrays::Arrays;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, attribute, flag, number};
+
+/// Most columns with one width. Some programs write the width of all unused columns.
+const EQUAL_COLUMNS_MAX: usize = 1_000;
+
+/// The parts of a sheet beside its values.
+#[derive(Default)]
+pub(super) struct Layout {
+    /// Cells with their styles.
+    pub(super) styles: Vec<(Position, usize)>,
+    pub(super) lines: Vec<BookLines>,
+    /// Numbers of frozen rows and columns.
+    pub(super) frozen: Position,
+    pub(super) merges: Vec<Area>,
+    /// True if the part must be read again: for conditional formats, and for lists to choose from.
+    pub(super) has_rules: bool,
+    pub(super) has_lists: bool,
+    /// Levels of grouped rows, and of grouped columns.
+    levels: [Levels; 2],
+    pub(super) arrays: Arrays,
+    /// True if the current cell has metadata. It marks an array formula that spills.
+    is_dynamic: bool,
+    /// The first cell in view.
+    in_view: Position,
+    /// Position of the next cell, if it does not say its own.
+    next: Position,
+    /// True if a row or column has a style. Then cells without one must say so.
+    has_line_styles: bool,
+}
+
+/// Reads the part of a sheet.
+pub(super) fn read(package: &mut Package<'_>, part: &str, losses: &mut Losses) -> Result<Layout, FileError> {
+    let mut layout = Layout::default();
+    package.elements(part, |element| layout.take(element, losses))?;
+    Ok(layout)
+}
+
+impl Layout {
+    fn take(&mut self, element: &BytesStart<'_>, losses: &mut Losses) -> Result<(), FileError> {
+        match element.local_name().as_ref() {
+            "c" => self.take_cell(element)?,
+            "row" => self.take_row(element),
+            "col" => self.take_columns(element),
+            "f" if attribute(element, "t").as_deref() == Some("array") => {
+                if let Some(area) = area(element) {
+                    self.arrays.add(area, !self.is_dynamic)?;
+                }
+            }
+            "mergeCell" => {
+                if self.merges.len() >= FILE_MERGES_MAX {
+                    return Err(too_many("merged cells"));
+                }
+                match area(element) {
+                    Some(area) if area.cells() > MERGED_CELLS_MAX => losses.add(Lost::Merges, 1),
+                    area => self.merges.extend(area),
+                }
+            }
+            "conditionalFormatting" => self.has_rules = true,
+            "dataValidation" => self.has_lists = true,
+            "hyperlink" => losses.add(Lost::Links, 1),
+            "autoFilter" => losses.add(Lost::Filters, 1),
+            "sheetProtection" if flag(element, "sheet") => losses.add(Lost::Protection, 1),
+            "sheetView" => {
+                let first = attribute(element, "topLeftCell").and_then(|name| Position::named(&name));
+                self.in_view = first.unwrap_or_default();
+            }
+            "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
+                losses.add(Lost::FrozenLines, usize::from(!self.freeze(element)));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Takes the frozen lines. Returns false if they are too many.
+    fn freeze(&mut self, pane: &BytesStart<'_>) -> bool {
+        // The file counts them from the first line in view. Here, those before it are frozen too, because
+        // nobody could reach them otherwise.
+        let end = |name: &str, first: usize| match number::<f64>(pane, name) {
+            Some(count) if count >= 1.0 => first.saturating_add(count as usize),
+            _ => 0,
+        };
+        let frozen = Position { row: end("ySplit", self.in_view.row), col: end("xSplit", self.in_view.col) };
+        let is_possible = frozen.row <= FROZEN_LINES_MAX && frozen.col <= FROZEN_LINES_MAX;
+        // Others are those of single people.
+        if is_possible && self.frozen == Position::default() {
+            self.frozen = frozen;
+        }
+        is_possible
+    }
+
+    fn take_cell(&mut self, element: &BytesStart<'_>) -> Result<(), FileError> {
+        if let Some(at) = attribute(element, "r").and_then(|name| Position::named(&name)) {
+            self.next = at;
+        }
+        self.is_dynamic = attribute(element, "cm").is_some();
+        let style: usize = number(element, "s").unwrap_or(0);
+        if style > 0 || self.has_line_styles {
+            if self.styles.len() >= SHEET_CELLS_MAX {
+                return Err(too_many("formatted cells"));
+            }
+            self.styles.push((self.next, style));
+        }
+        self.next.col += 1;
+        Ok(())
+    }
+
+    fn take_row(&mut self, element: &BytesStart<'_>) {
+        let following = self.next.row + usize::from(self.next.col > 0);
+        let row = number::<usize>(element, "r").map_or(following, |row| row.saturating_sub(1));
+        self.next = Position { row, col: 0 };
+        self.group(element, Axis::Row, row, usize::from(row < SHEET_ROWS_MAX));
+        let height = number::<f64>(element, "ht").filter(|_| flag(element, "customHeight"));
+        let style = number(element, "s").filter(|style| *style > 0 && flag(element, "customFormat"));
+        self.add_lines(BookLines {
+            range: LineRange { axis: Axis::Row, at: row, count: usize::from(row < SHEET_ROWS_MAX) },
+            size: height.map(|points| (points * POINT_PIXELS).round()),
+            hidden: flag(element, "hidden"),
+            style,
+        });
+    }
+
+    fn take_columns(&mut self, element: &BytesStart<'_>) {
+        let Some(first) = number::<usize>(element, "min").and_then(|min| min.checked_sub(1)) else { return };
+        let end = number::<usize>(element, "max").unwrap_or(first + 1).min(SHEET_COLS_MAX);
+        let count = end.saturating_sub(first);
+        self.group(element, Axis::Col, first, count);
+        let width = number::<f64>(element, "width")
+            .filter(|_| flag(element, "customWidth") && count <= EQUAL_COLUMNS_MAX);
+        self.add_lines(BookLines {
+            range: LineRange { axis: Axis::Col, at: first, count },
+            size: width.map(|digits| (digits * DIGIT_PIXELS).round()),
+            hidden: flag(element, "hidden"),
+            style: number(element, "style").filter(|style| *style > 0),
+        });
+    }
+
+    fn group(&mut self, element: &BytesStart<'_>, axis: Axis, at: usize, count: usize) {
+        let level = number::<usize>(element, "outlineLevel").unwrap_or(0).min(SHEET_GROUP_LEVELS_MAX);
+        if level > 0 && count > 0 {
+            self.levels[usize::from(axis == Axis::Col)].change(at..at + count, |_| level);
+        }
+    }
+
+    /// Returns the groups of lines, and true for collapsed ones. In the file, the lines of these are hidden.
+    pub(super) fn take_groups(&mut self, losses: &mut Losses) -> Vec<(LineRange, bool)> {
+        let mut found = Vec::new();
+        for (axis, levels) in [Axis::Row, Axis::Col].into_iter().zip(&self.levels) {
+            let mut groups = levels.groups();
+            losses.add(Lost::Groups, groups.len().saturating_sub(SHEET_GROUPS_MAX));
+            groups.truncate(SHEET_GROUPS_MAX);
+            let mut hidden: Vec<&mut BookLines> =
+                self.lines.iter_mut().filter(|lines| lines.range.axis == axis && lines.hidden).collect();
+            hidden.sort_by_key(|lines| lines.range.at);
+            for lines in groups {
+                let first = hidden.partition_point(|one| one.range.at < lines.start);
+                let end = hidden.partition_point(|one| one.range.at < lines.end);
+                let inside = &mut hidden[first..end];
+                // Groups in a collapsed one are open, because all lines are shown by now.
+                let is_collapsed =
+                    inside.iter().filter(|one| one.hidden).map(|one| one.range.count).sum::<usize>()
+                        >= lines.len();
+                if is_collapsed {
+                    inside.iter_mut().for_each(|one| one.hidden = false);
+                }
+                found.push((LineRange { axis, at: lines.start, count: lines.len() }, is_collapsed));
+            }
+        }
+        found
+    }
+
+    fn add_lines(&mut self, mut lines: BookLines) {
+        // Programs write the height 0 for a hidden line.
+        lines.size = lines.size.filter(|size| *size >= 1.0);
+        self.has_line_styles |= lines.style.is_some();
+        if lines.range.count > 0 && (lines.size.is_some() || lines.hidden || lines.style.is_some()) {
+            self.lines.push(lines);
+        }
+    }
+}
+
+/// Reads the attribute `ref`, such as `A1:B2`.
+fn area(element: &BytesStart<'_>) -> Option<Area> {
+    areas(&attribute(element, "ref")?).pop()
+}
+
+fn too_many(what: &str) -> FileError {
+    FileError::TooLarge(format!("it has too many {what}"))
+}

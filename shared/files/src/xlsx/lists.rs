@@ -1,0 +1,91 @@
+//! Lists to choose from, in both directions (ECMA-376 part 1, `dataValidation`).
+
+use rust_xlsxwriter::{DataValidation, DataValidationErrorStyle, Formula, Worksheet};
+use rustidocs_sheet::book::BookList;
+use rustidocs_sheet::choices::Source;
+use rustidocs_sheet::formula::{absolute, shift};
+
+use super::address::{areas, corners};
+use crate::FileError;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, flag};
+
+/// Most areas that are written for one list.
+const AREAS_MAX: usize = 100;
+
+/// Reads the lists of a part with a sheet. Other rules for input are lost.
+pub(super) fn read(
+    package: &mut Package<'_>,
+    sheet: &str,
+    losses: &mut Losses,
+) -> Result<Vec<BookList>, FileError> {
+    let mut found = Vec::new();
+    package.trees(sheet, &["dataValidation"], |theirs| match lists(&theirs) {
+        Some(lists) => {
+            let has_message = ["prompt", "error"]
+                .into_iter()
+                .filter_map(|name| theirs.attribute(name))
+                .any(|text| !text.is_empty());
+            losses.add(Lost::RuleDetails, usize::from(has_message));
+            found.extend(lists);
+        }
+        None => losses.add(Lost::InputRules, 1),
+    })?;
+    Ok(found)
+}
+
+fn lists(theirs: &Element) -> Option<Vec<BookList>> {
+    theirs.attribute("type").filter(|kind| kind == "list")?;
+    // Excel has a second form for words in another sheet, with more elements.
+    let areas = areas(&theirs.attribute("sqref").unwrap_or_else(|| theirs.texts("sqref")));
+    let formula = theirs.child("formula1")?;
+    let formula = formula.child("f").unwrap_or(formula).text.trim();
+    let source = match super::formula::unquoted(formula) {
+        Some(words) => Source::words(&words),
+        None => {
+            let cells = super::formula::typed(formula)?;
+            // Without `$`, each cell would have other words.
+            let is_same = shift(&cells, 1, 1) == shift(&cells, 0, 0);
+            (is_same || matches!(&areas[..], [one] if one.cells() == 1)).then_some(Source::Cells(cells))?
+        }
+    };
+    let strict = flag(&theirs.start, "showErrorMessage")
+        && theirs.attribute("errorStyle").is_none_or(|style| style == "stop");
+    let list = |area: &_| BookList { area: *area, source: source.clone(), strict };
+    (!areas.is_empty()).then(|| areas.iter().map(list).collect())
+}
+
+/// Writes the lists of a sheet.
+pub(super) fn write(out: &mut Worksheet, lists: &[BookList], losses: &mut Losses) {
+    for (place, list) in lists.iter().enumerate() {
+        losses.add(Lost::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
+    }
+}
+
+fn write_list(out: &mut Worksheet, list: &BookList, later: &[BookList]) -> Option<()> {
+    let theirs = match &list.source {
+        Source::Words(words) if words.is_empty() => return Some(()),
+        Source::Words(words) => DataValidation::new().allow_list_strings(words).ok()?,
+        Source::Cells(cells) if is_block(cells) => return None,
+        Source::Cells(cells) => DataValidation::new().allow_list_formula(Formula::new(absolute(cells).ok()?)),
+    };
+    let theirs = if list.strict { theirs } else { theirs.set_error_style(DataValidationErrorStyle::Warning) };
+    // In a file, a cell has only one list.
+    let mut areas = vec![list.area];
+    for other in later {
+        areas = areas.iter().flat_map(|area| area.without(&other.area)).collect();
+        if areas.len() > AREAS_MAX {
+            return None;
+        }
+    }
+    for (first_row, first_col, last_row, last_col) in areas.into_iter().map(corners) {
+        out.add_data_validation(first_row, first_col, last_row, last_col, &theirs).ok()?;
+    }
+    Some(())
+}
+
+/// Returns true if a reference has several rows and columns. Excel takes words only from one row or column.
+fn is_block(reference: &str) -> bool {
+    reference.rsplit(['=', '!']).take(1).flat_map(areas).any(|area| area.rows() > 1 && area.cols() > 1)
+}

@@ -1,0 +1,151 @@
+//! Styles of cells, from a file and for a file.
+
+use calamine::{BorderStyle, Color, FillPattern, HorizontalAlignment};
+use rust_xlsxwriter::{Format, FormatAlign, FormatBorder, FormatUnderline};
+use rustidocs_sheet::Locale;
+use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style, VerticalAlign};
+
+/// Longest number format that is read, bytes.
+const FORMAT_BYTES_MAX: usize = 200;
+
+/// Number formats that every country writes in its own way, by their ids in a file: a date, and a date with
+/// its time.
+const DATE: u32 = 14;
+const DATE_AND_TIME: u32 = 22;
+
+/// Reads a style. Black letters are those of a cell without a colour.
+pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
+    let mut style = Style::default();
+    if let Some(font) = &theirs.font {
+        (style.bold, style.italic) = (font.is_bold(), font.is_italic());
+        (style.underline, style.strike) = (font.has_underline(), font.has_strikethrough());
+        style.color = font.color.filter(|color| !color.is_black()).map(hex);
+    }
+    if let Some(fill) = theirs.fill.as_ref().filter(|fill| fill.pattern == FillPattern::Solid) {
+        style.fill = fill.get_color().map(hex);
+    }
+    if let Some(alignment) = &theirs.alignment {
+        style.align = match alignment.horizontal {
+            HorizontalAlignment::Left => Some(Align::Left),
+            HorizontalAlignment::Center | HorizontalAlignment::CenterContinuous => Some(Align::Center),
+            HorizontalAlignment::Right => Some(Align::Right),
+            _ => None,
+        };
+        style.vertical = match alignment.vertical {
+            calamine::VerticalAlignment::Top => Some(VerticalAlign::Top),
+            calamine::VerticalAlignment::Center => Some(VerticalAlign::Middle),
+            _ => None,
+        };
+        style.wrap = alignment.wrap_text;
+    }
+    if let Some(borders) = &theirs.borders {
+        let [top, right, bottom, left] =
+            [&borders.top, &borders.right, &borders.bottom, &borders.left].map(border);
+        style.borders = Borders { top, right, bottom, left };
+    }
+    if let Some(format) = &theirs.number_format {
+        style.number_format = match format.format_id {
+            Some(DATE) => Some(locale.date_format()),
+            Some(DATE_AND_TIME) => Some(format!("{} hh:mm", locale.date_format())),
+            _ => Some(format.format_code.clone()).filter(|code| {
+                !code.is_empty() && !code.eq_ignore_ascii_case("General") && code.len() <= FORMAT_BYTES_MAX
+            }),
+        };
+    }
+    style
+}
+
+fn border(theirs: &calamine::Border) -> Option<Border> {
+    let line = match theirs.style {
+        BorderStyle::None => return None,
+        BorderStyle::Medium => BorderLine::Medium,
+        BorderStyle::Thick => BorderLine::Thick,
+        BorderStyle::Double => BorderLine::Double,
+        BorderStyle::Hair | BorderStyle::Dotted => BorderLine::Dotted,
+        BorderStyle::Thin => BorderLine::Thin,
+        _ => BorderLine::Dashed,
+    };
+    Some(Border { line, color: theirs.color.filter(|color| !color.is_black()).map(hex) })
+}
+
+fn hex(color: Color) -> String {
+    format!("#{:02x}{:02x}{:02x}", color.red, color.green, color.blue)
+}
+
+/// Makes the format of a file.
+pub(super) fn write(style: &Style) -> Format {
+    let mut format = Format::new();
+    if style.bold {
+        format = format.set_bold();
+    }
+    if style.italic {
+        format = format.set_italic();
+    }
+    if style.underline {
+        format = format.set_underline(FormatUnderline::Single);
+    }
+    if style.strike {
+        format = format.set_font_strikethrough();
+    }
+    if let Some(color) = style.color.as_deref().and_then(rgb) {
+        format = format.set_font_color(color);
+    }
+    if let Some(color) = style.fill.as_deref().and_then(rgb) {
+        format = format.set_background_color(color);
+    }
+    if let Some(align) = style.align {
+        format = format.set_align(match align {
+            Align::Left => FormatAlign::Left,
+            Align::Center => FormatAlign::Center,
+            Align::Right => FormatAlign::Right,
+        });
+    }
+    if let Some(vertical) = style.vertical {
+        format = format.set_align(match vertical {
+            VerticalAlign::Top => FormatAlign::Top,
+            VerticalAlign::Middle => FormatAlign::VerticalCenter,
+            VerticalAlign::Bottom => FormatAlign::Bottom,
+        });
+    }
+    if style.wrap {
+        format = format.set_text_wrap();
+    }
+    if let Some(code) = &style.number_format {
+        format = format.set_num_format(code.as_str());
+    }
+    let color = |border: &Border| border.color.as_deref().and_then(rgb);
+    if let Some(border) = &style.borders.top {
+        format = format.set_border_top(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_top_color);
+    }
+    if let Some(border) = &style.borders.right {
+        format = format.set_border_right(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_right_color);
+    }
+    if let Some(border) = &style.borders.bottom {
+        format = format.set_border_bottom(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_bottom_color);
+    }
+    if let Some(border) = &style.borders.left {
+        format = format.set_border_left(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_left_color);
+    }
+    format
+}
+
+fn line(border: &Border) -> FormatBorder {
+    match border.line {
+        BorderLine::Thin => FormatBorder::Thin,
+        BorderLine::Medium => FormatBorder::Medium,
+        BorderLine::Thick => FormatBorder::Thick,
+        BorderLine::Dashed => FormatBorder::Dashed,
+        BorderLine::Dotted => FormatBorder::Dotted,
+        BorderLine::Double => FormatBorder::Double,
+    }
+}
+
+/// Reads `#rrggbb`. A document may have any text there.
+fn rgb(color: &str) -> Option<rust_xlsxwriter::Color> {
+    let digits = color.strip_prefix('#').filter(|digits| digits.len() == 6)?;
+    u32::from_str_radix(digits, 16).ok().map(rust_xlsxwriter::Color::RGB)
+}

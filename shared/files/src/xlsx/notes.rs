@@ -1,0 +1,47 @@
+//! Notes on cells, as Excel has had them since 2007. Its newer conversations are not read.
+
+use rustidocs_sheet::Position;
+use rustidocs_sheet::book::BookNote;
+use shared::limits::NOTE_BYTES_MAX;
+
+use crate::FileError;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, number};
+
+/// Start of an author's name that stands for a conversation. Its note only says that newer programs show it.
+const CONVERSATION: &str = "tc=";
+
+/// Reads the notes of a part with a sheet.
+pub(super) fn read(
+    package: &mut Package<'_>,
+    sheet: &str,
+    losses: &mut Losses,
+) -> Result<Vec<BookNote>, FileError> {
+    let mut notes = Vec::new();
+    for relation in package.relations(sheet)?.iter().filter(|relation| relation.kind == "comments") {
+        let mut authors = Vec::new();
+        package.trees(&relation.target, &["author", "comment"], |element| match element.name() {
+            "author" => authors.push(element.text),
+            _ => notes.extend(note(&element, &authors, losses)),
+        })?;
+    }
+    Ok(notes)
+}
+
+fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<BookNote> {
+    let at = Position::named(&comment.attribute("ref")?)?;
+    let author = number(&comment.start, "authorId").and_then(|at: usize| authors.get(at));
+    let author = author.map_or("", |name| name.trim());
+    if author.starts_with(CONVERSATION) {
+        losses.add(Lost::Notes, 1);
+        return None;
+    }
+    // Most programs begin a note with the name of its author.
+    let text = comment.texts("t");
+    let after_name = text.trim().strip_prefix(author).and_then(|rest| rest.strip_prefix(':'));
+    let text = after_name.filter(|_| !author.is_empty()).unwrap_or(&text).trim();
+    let kept = &text[..text.floor_char_boundary(NOTE_BYTES_MAX)];
+    losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
+    (!kept.is_empty()).then(|| BookNote { at, author: author.to_owned(), text: kept.to_owned() })
+}

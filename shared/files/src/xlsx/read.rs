@@ -1,0 +1,203 @@
+//! Reads a file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Cursor;
+
+use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
+use rustidocs_sheet::book::{Book, BookCell, BookSheet};
+use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::{Locale, Position, Style, Typed};
+use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
+
+use super::layout::{self, Layout};
+use super::shared_formulas::SharedFormulas;
+use super::{charts, formula, lists, look, notes, rules};
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, attribute, damaged};
+use crate::{FileError, moment};
+
+/// Days between the first days of the two calendars that files use.
+const DAYS_UNTIL_1904: f64 = 1_462.0;
+
+/// Parts of a file that are not kept, by the beginnings of their paths.
+const LOST_PARTS: [(&str, Lost); 3] = [
+    ("xl/media/", Lost::Pictures),
+    ("xl/pivotTables/pivotTable", Lost::PivotTables),
+    ("xl/vbaProject", Lost::Macros),
+];
+
+/// Reads a file.
+pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileError> {
+    let mut package = Package::open(file)?;
+    let mut losses = Losses::default();
+    LOST_PARTS.iter().for_each(|(start, what)| losses.add(*what, package.count(start)));
+    let (mut rich_texts, mut is_new) = (0, false);
+    package.elements("xl/sharedStrings.xml", |element| {
+        match element.local_name().as_ref() {
+            "si" => is_new = true,
+            "rPr" => rich_texts += usize::from(std::mem::take(&mut is_new)),
+            _ => {}
+        }
+        Ok(())
+    })?;
+    losses.add(Lost::RichTexts, rich_texts);
+    let parts = sheet_parts(&mut package)?;
+    let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
+    let (mut book, mut fonts, mut all_arrays) = (Book::default(), BTreeSet::new(), Vec::new());
+    let known = workbook.sheets_metadata().to_vec();
+    if known.len() > SHEETS_MAX {
+        return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
+    }
+    for (sheet, part) in known.into_iter().zip(parts) {
+        if sheet.typ != SheetType::WorkSheet {
+            continue;
+        }
+        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
+        let mut layout = layout::read(&mut package, &part, &mut losses)?;
+        let notes = notes::read(&mut package, &part, &mut losses)?;
+        let shift = if workbook.has_1904_epoch() { DAYS_UNTIL_1904 } else { 0.0 };
+        let mut reader = workbook.worksheet_cells_reader(&sheet.name).map_err(refused)?;
+        if book.styles.is_empty() {
+            fonts = other_fonts(reader.styles());
+            book.styles = reader.styles().iter().map(|style| look::read(style, locale)).collect();
+        }
+        let (mut cells, mut shared) = (Vec::new(), SharedFormulas::default());
+        while let Some(found) = reader.next_cell_with_formula_metadata().map_err(refused)? {
+            if cells.len() >= SHEET_CELLS_MAX {
+                return Err(FileError::TooLarge("it has too many cells".to_owned()));
+            }
+            let at = Position { row: found.pos.0 as usize, col: found.pos.1 as usize };
+            let cell = cell(at, found.value, found.formula.and_then(|it| shared.formula(at, it)), shift);
+            if cell.value != Typed::Nothing || cell.formula.is_some() || shared.is_awaited(at) {
+                cells.push(cell);
+            }
+        }
+        losses.add(Lost::Formulas, shared.finish(&mut cells));
+        let groups = layout.take_groups(&mut losses);
+        let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, arrays, .. } = layout;
+        all_arrays.push(arrays);
+        losses.add(Lost::Fonts, usize::from(styles.iter().any(|(_, style)| fonts.contains(style))));
+        // Many programs write a style where nothing is special.
+        let is_plain = |style: usize| book.styles.get(style).is_none_or(|style| *style == Style::default());
+        lines.iter_mut().for_each(|lines| lines.style = lines.style.filter(|style| !is_plain(*style)));
+        let has_line_styles = lines.iter().any(|lines| lines.style.is_some());
+        styles.retain(|(_, style)| has_line_styles || !is_plain(*style));
+        let name = sheet.name;
+        let mut sheet =
+            BookSheet { name, cells, styles, lines, groups, frozen, merges, notes, ..BookSheet::default() };
+        if has_rules {
+            sheet.rules = rules::read(&mut package, &part, &mut losses)?;
+        }
+        if has_lists {
+            sheet.lists = lists::read(&mut package, &part, &mut losses)?;
+        }
+        sheet.charts = charts::read(&mut package, &part, &sheet, &mut losses)?;
+        book.sheets.push(sheet);
+    }
+    let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
+    losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
+    losses.add(Lost::Formulas, drop_foreign_references(&mut book));
+    for (sheet, arrays) in book.sheets.iter_mut().zip(all_arrays) {
+        sheet.arrays = arrays.spill(&mut sheet.cells, &mut losses);
+    }
+    let (names, others) = names(workbook.defined_names());
+    losses.add(Lost::Names, others);
+    book.names = names;
+    Ok((book, losses))
+}
+
+/// Returns the positions of the styles with another font, or another size of letters, than the first one.
+fn other_fonts(styles: &[calamine::Style]) -> BTreeSet<usize> {
+    let usual = styles.first().and_then(|style| style.font.as_ref());
+    let is_other = |style: &calamine::Style| {
+        let Some((font, usual)) = style.font.as_ref().zip(usual) else { return false };
+        font.name.is_some() && font.name != usual.name || font.size.is_some() && font.size != usual.size
+    };
+    let others = styles.iter().enumerate().filter(|(_, style)| is_other(style));
+    others.map(|(at, _)| at).collect()
+}
+
+/// Returns the paths of the sheets, in their order.
+fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
+    let whole = package.relations("")?;
+    let workbook = whole.into_iter().find(|relation| relation.kind == "officeDocument");
+    let workbook = workbook.ok_or(FileError::Unknown)?.target;
+    let relations = package.relations(&workbook)?;
+    let mut parts = Vec::new();
+    package.elements(&workbook, |element| {
+        if element.local_name().as_ref() == "sheet" {
+            let id = attribute(element, "id").unwrap_or_default();
+            let part = relations.iter().find(|relation| relation.id == id);
+            parts.push(part.map(|relation| relation.target.clone()).unwrap_or_default());
+        }
+        Ok(())
+    })?;
+    Ok(parts)
+}
+
+fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> BookCell {
+    // A constant error is a formula here.
+    let formula = match (&value, formula) {
+        (DataRef::Error(error), None) => Some(error.to_string()),
+        (_, formula) => formula,
+    };
+    let value = match value {
+        DataRef::Int(number) => Typed::Number(number as f64, None),
+        DataRef::Float(number) if number.is_finite() => Typed::Number(number, None),
+        DataRef::DateTime(moment) => {
+            // A time without a day is the same in both calendars. People multiply it, to get hours.
+            let shift = if moment.is_duration() || moment.as_f64() < 1.0 { 0.0 } else { shift };
+            Typed::Number(moment.as_f64() + shift, None)
+        }
+        DataRef::String(text) => Typed::Text(text),
+        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => moment::read(text),
+        DataRef::SharedString(text) => Typed::Text(text.to_owned()),
+        DataRef::Bool(value) => Typed::Bool(value),
+        DataRef::Error(error) => Typed::Text(error.to_string()),
+        DataRef::Float(_) | DataRef::Empty => Typed::Nothing,
+    };
+    BookCell { at, value, formula }
+}
+
+/// Turns the formulas into those that people type. Cells that refer to other files or to tables keep only
+/// their values. Returns their number.
+fn drop_foreign_references(book: &mut Book) -> usize {
+    let has_values = book.has_values();
+    let mut dropped = 0;
+    for cell in book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells) {
+        let Some(stored) = cell.formula.take() else { continue };
+        cell.formula = match formula::typed(&stored) {
+            None if has_values && cell.value != Typed::Nothing => {
+                dropped += 1;
+                None
+            }
+            // It shows an error.
+            None => Some(format!("={stored}")),
+            typed => typed,
+        };
+    }
+    dropped
+}
+
+/// Returns the names of cells and areas, and the number of other names.
+fn names(defined: &[(String, String)]) -> (Vec<(String, String)>, usize) {
+    // These belong to filters and to paper.
+    let defined: Vec<_> = defined.iter().filter(|(name, _)| !name.starts_with("_xlnm.")).collect();
+    let mut meanings: BTreeMap<String, usize> = BTreeMap::new();
+    defined.iter().for_each(|(name, _)| *meanings.entry(name.to_lowercase()).or_default() += 1);
+    let usable = defined.iter().filter(|(name, formula)| {
+        let is_area = matches!(scan(formula).as_deref(), Ok([Piece::Reference { sheet: Some(_), .. }]));
+        // Each sheet may have its own meaning of a name.
+        is_area && meanings.get(&name.to_lowercase()) == Some(&1)
+    });
+    let names: Vec<_> = usable.map(|(name, formula)| (name.clone(), format!("={formula}"))).collect();
+    let refused = defined.len() - names.len();
+    (names, refused)
+}
+
+fn refused(error: XlsxError) -> FileError {
+    match error {
+        XlsxError::Password => FileError::Locked,
+        error => damaged(error),
+    }
+}

@@ -1,0 +1,353 @@
+//! Writes a file.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io::{Cursor, Read, Write};
+
+use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
+use rustidocs_calc::{Value, Values};
+use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::book::{Book, BookCell, BookLines, BookSheet};
+use rustidocs_sheet::{Area, Axis, Position, SheetId, Typed, Workbook};
+use shared::limits::SHEET_CELLS_MAX;
+use zip::write::SimpleFileOptions;
+use zip::{ZipArchive, ZipWriter};
+
+use super::address::corners;
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, formula, lists, look, rules};
+use crate::FileError;
+use crate::losses::{Losses, Lost};
+use crate::package::damaged;
+
+/// Longest name of a sheet in a file, code units of UTF-16.
+const NAME_UNITS_MAX: usize = 31;
+
+/// Longest text of a cell in a file, code units of UTF-16.
+const TEXT_UNITS_MAX: usize = 32_767;
+
+/// Longest text of a note in a file, and longest name of its author, code units of UTF-16.
+const NOTE_UNITS_MAX: usize = 32_000;
+const AUTHOR_UNITS_MAX: usize = 52;
+
+/// Greatest height of a row in a file, points, and greatest width of a column, pixels.
+const POINTS_MAX: f64 = 409.0;
+const WIDTH_PIXELS_MAX: f64 = 1_790.0;
+
+/// Stands before the result of a formula that is a text and looks like a number. `rust_xlsxwriter` would
+/// write a number. The mark is removed from the finished file.
+const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
+
+/// Writes a document. `arrays` has the areas that formulas fill, for each sheet.
+pub(crate) fn write(
+    workbook: &Workbook,
+    values: &Values,
+    arrays: Vec<Vec<Area>>,
+) -> Result<(Vec<u8>, Losses), FileError> {
+    let mut losses = Losses::default();
+    let names = sheet_names(workbook, &mut losses);
+    for sheet in workbook.sheets() {
+        losses.add(Lost::Charts, sheet.charts().filter(|(_, chart)| chart.area(sheet).is_none()).count());
+        losses.add(Lost::Filters, usize::from(sheet.shared_filter().is_some()));
+    }
+    let value = |sheet: &_, key| match values.of(sheet, key) {
+        Value::Nothing => Typed::Nothing,
+        Value::Number(number) => Typed::Number(number, None),
+        Value::Text(text) | Value::Error(text) => Typed::Text(text),
+        Value::Bool(value) => Typed::Bool(value),
+    };
+    let mut book = Book::of(workbook, &names, value, |sheet| {
+        values.cells(sheet.id()).filter(|key| sheet.cell(*key).is_none()).collect()
+    });
+    for (sheet, arrays) in book.sheets.iter_mut().zip(arrays) {
+        sheet.arrays = arrays;
+    }
+    let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
+    let areas = formula::names_of_areas(&book.names);
+    let mut file = rust_xlsxwriter::Workbook::new();
+    let (mut has_marks, mut merged) = (false, 0);
+    for sheet in &book.sheets {
+        let out = file.add_worksheet();
+        let writer = Writer {
+            sheet,
+            formats: &formats,
+            areas: &areas,
+            losses: &mut losses,
+            has_marks: &mut has_marks,
+            merged: &mut merged,
+        };
+        writer.write(out).map_err(damaged)?;
+    }
+    for (name, formula) in &book.names {
+        let is_refused = !formula::can_be_written(formula) || file.define_name(name, formula).is_err();
+        losses.add(Lost::Names, usize::from(is_refused));
+    }
+    let bytes = file.save_to_buffer().map_err(damaged)?;
+    Ok((if has_marks { without_marks(&bytes)? } else { bytes }, losses))
+}
+
+/// Returns the names of the sheets in the file. All are different, and short enough.
+fn sheet_names(workbook: &Workbook, losses: &mut Losses) -> BTreeMap<SheetId, String> {
+    let mut names: BTreeMap<SheetId, String> = BTreeMap::new();
+    for sheet in workbook.sheets() {
+        let is_taken = |name: &str| names.values().any(|other| other.to_lowercase() == name.to_lowercase());
+        let cut = |units: usize| usable_name(sheet.name(), units);
+        let mut name = cut(NAME_UNITS_MAX);
+        let mut number = 2;
+        while is_taken(&name) {
+            let ending = format!(" ({number})");
+            name = cut(NAME_UNITS_MAX - ending.len()) + &ending;
+            number += 1;
+        }
+        losses.add(Lost::SheetNames, usize::from(name != sheet.name()));
+        names.insert(sheet.id().clone(), name);
+    }
+    names
+}
+
+/// Returns the beginning of a name as a file can have it. Other programs may have put any name into the
+/// document.
+fn usable_name(name: &str, units: usize) -> String {
+    let name = name.replace(|c: char| c.is_control() || "[]*?:/\\".contains(c), " ");
+    let name = beginning(&name, units).trim_matches(['\'', ' ']);
+    if name.is_empty() { "Sheet".to_owned() } else { name.to_owned() }
+}
+
+/// Returns the beginning of a text, with at most this many code units of UTF-16. Files count these.
+fn beginning(text: &str, units: usize) -> &str {
+    let mut end = 0;
+    let end = text.char_indices().find(|(_, letter)| {
+        end += letter.len_utf16();
+        end > units
+    });
+    end.map_or(text, |(at, _)| &text[..at])
+}
+
+struct Writer<'b> {
+    sheet: &'b BookSheet,
+    formats: &'b [Format],
+    /// The names that stand for several cells.
+    areas: &'b BTreeSet<String>,
+    losses: &'b mut Losses,
+    has_marks: &'b mut bool,
+    /// Number of merged cells in all sheets so far. Each takes memory, even if it is empty.
+    merged: &'b mut usize,
+}
+
+impl Writer<'_> {
+    fn write(mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
+        out.set_name(&self.sheet.name)?;
+        // An empty text is a result too.
+        out.set_formula_result_default("");
+        // The usual columns of a file are too narrow for a date or a large amount.
+        if let Some(last) = self.sheet.cells.iter().map(|cell| cell.at.col).max() {
+            let range = LineRange { axis: Axis::Col, at: 0, count: last + 1 };
+            let size = Some(Axis::Col.usual_size());
+            self.write_lines(out, &BookLines { range, size, hidden: false, style: None })?;
+        }
+        for lines in &self.sheet.lines {
+            self.write_lines(out, lines)?;
+        }
+        self.write_groups(out)?;
+        if self.sheet.frozen != Position::default() {
+            out.set_freeze_panes(self.sheet.frozen.row as u32, self.sheet.frozen.col as u16)?;
+        }
+        self.write_notes(out)?;
+        charts::write(out, self.sheet, self.losses);
+        rules::write(out, &self.sheet.rules, self.losses);
+        lists::write(out, &self.sheet.lists, self.losses);
+        let mut styles: HashMap<Position, &Format> = HashMap::with_capacity(self.sheet.styles.len());
+        for (at, style) in &self.sheet.styles {
+            styles.extend(self.formats.get(*style).map(|format| (*at, format)));
+        }
+        self.write_merges(out, &styles)?;
+        let arrays: HashMap<Position, &Area> =
+            self.sheet.arrays.iter().map(|area| (first(area), area)).collect();
+        // An array formula also writes into the cells that it fills, so these come later.
+        let (formulas, others): (Vec<&BookCell>, Vec<&BookCell>) =
+            self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
+        for cell in formulas.into_iter().chain(others) {
+            self.write_cell(out, cell, styles.remove(&cell.at), arrays.get(&cell.at).copied())?;
+        }
+        for (at, format) in styles {
+            out.write_blank(at.row as u32, at.col as u16, format)?;
+        }
+        Ok(())
+    }
+
+    fn write_lines(&self, out: &mut Worksheet, lines: &BookLines) -> Result<(), XlsxError> {
+        let BookLines { range, size, hidden, style } = lines;
+        let format = style.and_then(|style| self.formats.get(style));
+        if range.axis == Axis::Col {
+            let (first, last) = (range.at as u16, (range.at + range.count - 1) as u16);
+            if let Some(format) = format {
+                out.set_column_range_format(first, last, format)?;
+            }
+            for col in (first..=last).filter(|_| *hidden || size.is_some()) {
+                if let Some(size) = size {
+                    let pixels = (size / DIGIT_PIXELS * THEIR_DIGIT_PIXELS).round().min(WIDTH_PIXELS_MAX);
+                    out.set_column_width_pixels(col, pixels as u32)?;
+                }
+                if *hidden {
+                    out.set_column_hidden(col)?;
+                }
+            }
+            return Ok(());
+        }
+        for row in (range.at..range.at + range.count).map(|row| row as u32) {
+            if let Some(size) = size {
+                out.set_row_height(row, (size / POINT_PIXELS).min(POINTS_MAX))?;
+            }
+            if let Some(format) = format {
+                out.set_row_format(row, format)?;
+            }
+            if *hidden {
+                out.set_row_hidden(row)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_groups(&self, out: &mut Worksheet) -> Result<(), XlsxError> {
+        for (LineRange { axis, at, count }, collapsed) in &self.sheet.groups {
+            let last = at + count - 1;
+            // The file marks the line after a collapsed group.
+            let collapsed = *collapsed && last + 1 < axis.lines();
+            let (first_row, last_row, first_col, last_col) =
+                (*at as u32, last as u32, *at as u16, last as u16);
+            match (axis, collapsed) {
+                (Axis::Row, false) => out.group_rows(first_row, last_row)?,
+                (Axis::Row, true) => out.group_rows_collapsed(first_row, last_row)?,
+                (Axis::Col, false) => out.group_columns(first_col, last_col)?,
+                (Axis::Col, true) => out.group_columns_collapsed(first_col, last_col)?,
+            };
+        }
+        Ok(())
+    }
+
+    fn write_notes(&mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
+        for note in &self.sheet.notes {
+            let text = beginning(&note.text, NOTE_UNITS_MAX);
+            self.losses.add(Lost::LongTexts, usize::from(text.len() < note.text.len()));
+            // The text has the names of all authors already.
+            let made = Note::new(text)
+                .set_author(beginning(&note.author, AUTHOR_UNITS_MAX))
+                .add_author_prefix(false);
+            out.insert_note(note.at.row as u32, note.at.col as u16, &made)?;
+        }
+        Ok(())
+    }
+
+    fn write_merges(
+        &mut self,
+        out: &mut Worksheet,
+        styles: &HashMap<Position, &Format>,
+    ) -> Result<(), XlsxError> {
+        let plain = Format::new();
+        for area in &self.sheet.merges {
+            let merged = self.merged.saturating_add(area.cells());
+            if merged > SHEET_CELLS_MAX {
+                self.losses.add(Lost::Merges, 1);
+                continue;
+            }
+            *self.merged = merged;
+            let format = styles.get(&first(area)).copied().unwrap_or(&plain);
+            let (first_row, first_col, last_row, last_col) = corners(*area);
+            match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
+                Ok(_) => {}
+                // Two people may have merged the same cells.
+                Err(XlsxError::MergeRangeOverlaps(..)) => self.losses.add(Lost::Merges, 1),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    fn write_cell(
+        &mut self,
+        out: &mut Worksheet,
+        cell: &BookCell,
+        format: Option<&Format>,
+        array: Option<&Area>,
+    ) -> Result<(), XlsxError> {
+        let (row, col) = (cell.at.row as u32, cell.at.col as u16);
+        if let Some(text) = &cell.formula {
+            if formula::can_be_written(text) {
+                let result = self.result(&cell.value);
+                let formula = Formula::new(text).set_result(result);
+                let (last_row, last_col) =
+                    array.map_or((row, col), |area| (area.last_row as u32, area.last_col as u16));
+                let is_array = array.is_some() || formula::is_array(text, self.areas);
+                match (is_array, format) {
+                    (false, None) => out.write_formula(row, col, formula)?,
+                    (false, Some(format)) => out.write_formula_with_format(row, col, formula, format)?,
+                    (true, None) => out.write_dynamic_array_formula(row, col, last_row, last_col, formula)?,
+                    (true, Some(format)) => out.write_dynamic_array_formula_with_format(
+                        row, col, last_row, last_col, formula, format,
+                    )?,
+                };
+                return Ok(());
+            }
+            self.losses.add(Lost::Formulas, 1);
+        }
+        match (&cell.value, format) {
+            (Typed::Number(number, _), None) => out.write_number(row, col, *number)?,
+            (Typed::Number(number, _), Some(format)) => {
+                out.write_number_with_format(row, col, *number, format)?
+            }
+            (Typed::Bool(value), None) => out.write_boolean(row, col, *value)?,
+            (Typed::Bool(value), Some(format)) => out.write_boolean_with_format(row, col, *value, format)?,
+            (Typed::Text(text) | Typed::Formula(text), format) => {
+                let kept = beginning(text, TEXT_UNITS_MAX);
+                self.losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
+                match format {
+                    None => out.write_string(row, col, kept)?,
+                    Some(format) => out.write_string_with_format(row, col, kept, format)?,
+                }
+            }
+            (Typed::Nothing, Some(format)) => out.write_blank(row, col, format)?,
+            (Typed::Nothing, None) => return Ok(()),
+        };
+        Ok(())
+    }
+
+    /// Returns the value of a formula as `rust_xlsxwriter` takes it.
+    fn result(&mut self, value: &Typed) -> String {
+        match value {
+            Typed::Nothing => String::new(),
+            Typed::Number(number, _) => number.to_string(),
+            Typed::Bool(true) => "TRUE".to_owned(),
+            Typed::Bool(false) => "FALSE".to_owned(),
+            Typed::Text(text) | Typed::Formula(text) => {
+                let text = beginning(text, TEXT_UNITS_MAX);
+                if text.parse::<f64>().is_err() && !matches!(text, "TRUE" | "FALSE") {
+                    return text.to_owned();
+                }
+                *self.has_marks = true;
+                format!("{TEXT_MARK}{text}")
+            }
+        }
+    }
+}
+
+fn first(area: &Area) -> Position {
+    Position { row: area.first_row, col: area.first_col }
+}
+
+/// Removes the marks of texts from a finished file.
+fn without_marks(file: &[u8]) -> Result<Vec<u8>, FileError> {
+    let mut from = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
+    let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
+    for at in 0..from.len() {
+        let part = from.by_index_raw(at).map_err(damaged)?;
+        let name = part.name().map_err(damaged)?.into_owned();
+        if !name.starts_with("xl/worksheets/") {
+            to.raw_copy_file(part).map_err(damaged)?;
+            continue;
+        }
+        drop(part);
+        let mut xml = String::new();
+        from.by_index(at).map_err(damaged)?.read_to_string(&mut xml).map_err(damaged)?;
+        to.start_file(name, SimpleFileOptions::default()).map_err(damaged)?;
+        to.write_all(xml.replace(TEXT_MARK, "").as_bytes()).map_err(damaged)?;
+    }
+    Ok(to.finish().map_err(damaged)?.into_inner())
+}

@@ -1,0 +1,430 @@
+//! What lies on the cells of a sheet without being their content: conditional formats, charts, lists to
+//! choose from, and groups of lines. Its areas are stored as ids of their first and last lines. When lines
+//! change their order, these two may lie anywhere. So the areas get new ends, and so do ranges in formulas
+//! after undo.
+
+use std::sync::Arc;
+
+use shared::limits::{CHOICES_BYTES_MAX, FORMULA_STORED_BYTES_MAX, RULE_BYTES_MAX};
+use yrs::{Any, Map};
+
+use super::cells::shared_key;
+use super::charts::properties;
+use super::{Area, Axis, EditError, Position};
+use crate::chart::{self, ChartChange};
+use crate::choices::{Choices, Source};
+use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
+use crate::formula::{self, REF_ERROR};
+use crate::rules::{Entry, KEY};
+use crate::{Cell, Change, Edit, Line, Lines, Order, Sheet, SheetDocument, SheetId, key, read};
+
+/// What lies on a sheet, by its ids.
+pub(super) struct Attached {
+    rules: Vec<(Arc<str>, Area)>,
+    /// The cells that each chart draws, and its place.
+    charts: Vec<(String, Option<Area>, Position)>,
+    /// The cells that have each list, and the cells with its words.
+    lists: Vec<(String, Option<Area>, Option<Area>)>,
+    /// The groups of lines, as areas of whole lines.
+    groups: Vec<(Axis, (Line, Line), Area)>,
+}
+
+/// Rows that have changed their order.
+struct Moved<'a> {
+    sheet: &'a Sheet,
+    before: &'a Order,
+    /// All of them are between these positions.
+    between: (usize, usize),
+    /// The columns that went with them. The other cells kept their places.
+    cols: Option<(usize, usize)>,
+}
+
+impl SheetDocument {
+    /// Finds what lies on a sheet, before its lines change their order.
+    pub(super) fn attached(&self, here: &Sheet) -> Attached {
+        let area = |stored: &str| {
+            let (sheet, area) = formula::referred(stored, &self.workbook)?;
+            (sheet.id() == here.id()).then_some(area)
+        };
+        let list = |(id, list): (&String, &Choices)| {
+            let words = match &list.source {
+                Source::Cells(stored) => area(stored),
+                Source::Words(_) => None,
+            };
+            (id.clone(), area(&list.cells), words)
+        };
+        let chart = |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.area(here), chart.place(here));
+        Attached {
+            rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.area)).collect(),
+            charts: here.charts().map(chart).collect(),
+            lists: self.workbook.choices.iter().map(list).collect(),
+            groups: groups(here),
+        }
+    }
+
+    /// Gives new areas to what lies on a sheet, after its lines have changed their order. `map` gets an area
+    /// as it was before. It returns `None` for an area that goes where its lines are.
+    pub(super) fn put_attached(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        before: &Attached,
+        map: impl Fn(Area) -> Option<Area>,
+    ) -> Result<(), EditError> {
+        self.put_groups(edit, sheet, &before.groups, &map)?;
+        let here = self.sheet(sheet)?;
+        let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
+        for (id, area) in &before.rules {
+            let (Some(area), Some(kept)) = (map(*area), here.kept_rules.get(id)) else { continue };
+            if here.area_of(kept.corners) == Some(area) {
+                continue;
+            }
+            let Some(area) = corners(here, area) else { continue };
+            let entry = Entry { area, order: kept.order, rule: kept.rule.clone() };
+            let json = serde_json::to_string(&entry).unwrap_or_default();
+            if json.len() <= RULE_BYTES_MAX {
+                rules.push((format!("{KEY}{id}"), json));
+            }
+        }
+        for (id, data, place) in &before.charts {
+            let Some(chart) = here.chart(id) else { continue };
+            let data = data.and_then(&map).filter(|data| chart.area(here) != Some(*data));
+            let at = map(Area::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
+            let at = at.filter(|at| chart.place(here) != *at);
+            let change = ChartChange { data, at, ..ChartChange::default() };
+            let new = properties(here, change).unwrap_or_default();
+            charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), text)));
+        }
+        for (id, cells, words) in &before.lists {
+            let Some(list) = self.workbook.choices.get(id) else { continue };
+            let mut new = list.clone();
+            if let Some(stored) = self.led(here, &list.cells, cells.and_then(&map)) {
+                new.cells = stored;
+            }
+            if let Source::Cells(stored) = &list.source
+                && let Some(stored) = self.led(here, stored, words.and_then(&map))
+            {
+                new.source = Source::Cells(stored);
+            }
+            let json = new.to_json();
+            if new != *list && json.len() <= CHOICES_BYTES_MAX {
+                lists.push((id.clone(), json));
+            }
+        }
+        if rules.is_empty() && charts.is_empty() && lists.is_empty() {
+            return Ok(());
+        }
+        let choices = self.choices.clone();
+        Ok(self.change(edit, |txn, sheets| {
+            if let Some(styles) = read::part_of(txn, sheets, sheet, key::STYLES) {
+                for (key, json) in rules {
+                    styles.insert(txn, key, json);
+                }
+            }
+            if let Some(map) = read::part(txn, sheets, sheet) {
+                for (key, text) in charts {
+                    map.insert(txn, key, text);
+                }
+            }
+            for (id, json) in lists {
+                choices.insert(txn, id, json);
+            }
+        })?)
+    }
+
+    /// Gives new ends to groups of lines.
+    fn put_groups(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        before: &[(Axis, (Line, Line), Area)],
+        map: impl Fn(Area) -> Option<Area>,
+    ) -> Result<(), EditError> {
+        for axis in [Axis::Row, Axis::Col] {
+            let lines = self.sheet(sheet)?.lines(axis);
+            let (mut gone, mut put) = (Vec::new(), Vec::new());
+            for (_, ends, area) in before.iter().filter(|(of, ..)| *of == axis) {
+                let known = lines.stored_group(*ends);
+                let (Some(collapsed), Some(area)) = (known, map(*area)) else { continue };
+                let (first, last) = match axis {
+                    Axis::Row => (area.first_row, area.last_row),
+                    Axis::Col => (area.first_col, area.last_col),
+                };
+                if lines.span(ends.0, ends.1) == Some((first, last)) {
+                    continue;
+                }
+                if let (Some(first), Some(last)) = (lines.at(first), lines.at(last)) {
+                    gone.push((lines.group_key(*ends), None));
+                    put.push((lines.group_key((first, last)), Some(Any::Bool(collapsed))));
+                }
+            }
+            // One group may get the ends that another one had.
+            gone.extend(put);
+            self.put_attributes(edit, sheet, axis, gone)?;
+        }
+        Ok(())
+    }
+
+    /// Returns a stored reference that leads to this area. `None` if the old one does.
+    fn led(&self, here: &Sheet, stored: &str, to: Option<Area>) -> Option<String> {
+        let to = to?;
+        if formula::referred(stored, &self.workbook).is_some_and(|(_, area)| area == to) {
+            return None;
+        }
+        let sign = if stored.starts_with('=') { "=" } else { "" };
+        let reference = formula::refer(here, to, true, stored.contains('$'))?;
+        Some(format!("{sign}{reference}"))
+    }
+
+    /// Keeps ranges in their places if undo has brought back the order of their rows. Others may have written
+    /// a sum of sorted rows, and it must not lose some of them.
+    pub(super) fn keep_ranges(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        before: &Order,
+        attached: &Attached,
+        [first_col, last_col]: &[String; 2],
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let Some(between) = before.difference(here.rows().order()) else { return Ok(()) };
+        let cols = here.cols().line(first_col).zip(here.cols().line(last_col));
+        let cols = cols.and_then(|(first, last)| here.cols().span(first, last));
+        let formulas = self.kept_formulas(&Moved { sheet: here, before, between, cols }, &edit.changes);
+        let has_all = |area: Area| area.first_row <= between.0 && between.1 <= area.last_row;
+        self.put_attached(edit, sheet, attached, |area| has_all(area).then_some(area))?;
+        formulas.into_iter().try_for_each(|(id, cells)| self.put_cells(edit, &id, cells))
+    }
+
+    /// Returns the formulas whose ranges have all moved rows, with the same range as before. Formulas that
+    /// were changed together with the order are right already. A sorted formula goes with its row, except for
+    /// ranges with `$`.
+    fn kept_formulas(&self, moved: &Moved<'_>, changes: &[Change]) -> Vec<(SheetId, Kept)> {
+        let of_sheet = |sheet: &Sheet| {
+            let id = sheet.id();
+            let is_changed = |cell| {
+                changes.iter().any(|change| match change {
+                    Change::Cells(changed, keys) => changed == id && keys.binary_search(&cell).is_ok(),
+                    _ => false,
+                })
+            };
+            let kept = sheet.cells().filter_map(|(cell, content)| {
+                let Cell::Formula(stored) = content else { return None };
+                let goes = id == moved.sheet.id() && sheet.position(cell).is_some_and(|at| moved.has(at));
+                let new = moved.formula(stored, id, goes).filter(|_| !is_changed(cell))?;
+                Some((shared_key(sheet, cell), Some(Cell::Formula(new.into()))))
+            });
+            let mut kept: Kept = kept.collect();
+            kept.sort_by(|one, other| one.0.cmp(&other.0));
+            (id.clone(), kept)
+        };
+        self.workbook.sheets().iter().map(of_sheet).filter(|(_, kept)| !kept.is_empty()).collect()
+    }
+}
+
+/// Keys of cells with their new content.
+type Kept = Vec<(Arc<str>, Option<Cell>)>;
+
+impl Moved<'_> {
+    /// Returns true if the cell at this position went with its row.
+    fn has(&self, (row, col): (usize, usize)) -> bool {
+        let is_between = |(first, last): (usize, usize), at| first <= at && at <= last;
+        is_between(self.between, row) && self.cols.is_some_and(|cols| is_between(cols, col))
+    }
+
+    /// Returns a stored formula of the sheet `home` with new ends of its ranges. `None` if nothing changes.
+    /// `goes` is true if the formula went with its row.
+    fn formula(&self, stored: &str, home: &str, goes: bool) -> Option<String> {
+        let mut changed = false;
+        let mut out = String::with_capacity(stored.len() + 16);
+        for piece in pieces(stored) {
+            match piece {
+                Piece::Text(text) => out.push_str(text),
+                Piece::Broken => out.push_str(REF_ERROR),
+                Piece::Reference(reference) => {
+                    let is_here = reference.sheet.unwrap_or(home) == &**self.sheet.id();
+                    let is_fixed = |corner: StoredCorner<'_>| corner.row.is_some_and(|row| row.absolute);
+                    let stays = !goes || is_fixed(reference.first) && reference.last.is_some_and(is_fixed);
+                    match self.ends(&reference).filter(|_| is_here && stays) {
+                        Some((first, last)) => {
+                            changed = true;
+                            let first = with_row(reference.first, &first);
+                            let last = reference.last.map(|corner| with_row(corner, &last));
+                            StoredReference { sheet: reference.sheet, first, last }.write(&mut out);
+                        }
+                        None => reference.write(&mut out),
+                    }
+                }
+            }
+        }
+        (changed && out.len() <= FORMULA_STORED_BYTES_MAX).then_some(out)
+    }
+
+    /// Returns the ids of the rows that are now at the ends of a range. `None` if the range has not all moved
+    /// rows, or if its ends are right.
+    fn ends(&self, reference: &StoredReference<'_>) -> Option<(String, String)> {
+        let rows: &Lines = self.sheet.rows();
+        let one = rows.line(reference.first.row?.id)?;
+        let other = rows.line(reference.last?.row?.id)?;
+        let (first, last) = self.before.span(one, other)?;
+        let has_all = first <= self.between.0 && self.between.1 <= last;
+        if !has_all || rows.span(one, other) == Some((first, last)) {
+            return None;
+        }
+        let id = |at: usize| Some(rows.id(rows.at(at)?).into_owned());
+        let (first, last) = if self.before.comes_before(other, one) { (last, first) } else { (first, last) };
+        Some((id(first)?, id(last)?))
+    }
+}
+
+fn with_row<'a>(corner: StoredCorner<'a>, id: &'a str) -> StoredCorner<'a> {
+    let row = corner.row.map(|part| StoredPart { id, absolute: part.absolute });
+    StoredCorner { row, col: corner.col }
+}
+
+/// Returns the groups of lines of a sheet, as areas of whole lines.
+fn groups(here: &Sheet) -> Vec<(Axis, (Line, Line), Area)> {
+    let (last_row, last_col) = (here.rows().len().saturating_sub(1), here.cols().len().saturating_sub(1));
+    let whole = Area { first_row: 0, first_col: 0, last_row, last_col };
+    let of = |axis: Axis| {
+        let lines = here.lines(axis);
+        lines.stored_groups().filter_map(move |(ends, _)| {
+            let (first, last) = lines.span(ends.0, ends.1)?;
+            let area = match axis {
+                Axis::Row => Area { first_row: first, last_row: last, ..whole },
+                Axis::Col => Area { first_col: first, last_col: last, ..whole },
+            };
+            Some((axis, ends, area))
+        })
+    };
+    of(Axis::Row).chain(of(Axis::Col)).collect()
+}
+
+/// Returns the corners of an area as rules have them.
+fn corners(here: &Sheet, area: Area) -> Option<String> {
+    let one = here.key_at(area.first_row, area.first_col)?;
+    let other = here.key_at(area.last_row, area.last_col)?;
+    Some(format!("{},{}", shared_key(here, one), shared_key(here, other)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::genesis::FIRST_SHEET;
+    use crate::rules::{Rule, Test};
+    use crate::{Action, Author, Axis, ChartAction, Style};
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    fn area(from: &str, to: &str) -> Area {
+        Area::between(at(from), at(to))
+    }
+
+    fn typed(document: &SheetDocument, name: &str) -> String {
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        document.workbook().typed(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
+    }
+
+    /// A table of four rows below a header.
+    fn table() -> SheetDocument {
+        let mut document = SheetDocument::new(7).unwrap();
+        let cells = ["Name", "Dan", "Ben", "Cem", "Ana"].iter().enumerate();
+        let cells: Vec<(Position, &str)> =
+            cells.map(|(row, text)| (Position { row, col: 0 }, *text)).collect();
+        document.type_all(FIRST_SHEET, &cells).unwrap();
+        document
+    }
+
+    #[test]
+    fn a_row_that_was_moved_into_a_range_leaves_it_when_the_move_is_undone() {
+        let mut document = table();
+        document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
+        document.move_lines(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
+        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A5)");
+        document.undo().unwrap();
+        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A4)");
+        document.redo().unwrap();
+        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A5)");
+    }
+
+    #[test]
+    fn rules_charts_lists_and_notes_keep_their_places_when_rows_are_sorted() {
+        let mut document = table();
+        let rule = Rule { test: Test::Empty, values: Vec::new(), style: Style::default() };
+        document.add_rule(FIRST_SHEET, area("A2", "A5"), &rule).unwrap();
+        let chart = Action::Chart(ChartAction::Insert(area("A1", "A5")));
+        document.act(FIRST_SHEET, &chart).unwrap();
+        document.set_choices(FIRST_SHEET, area("A2", "A5"), "=A2:A5", false).unwrap();
+        document.write_note(FIRST_SHEET, at("A2"), "Eva", "Dan's").unwrap();
+        document.write_note(FIRST_SHEET, at("F2"), "Eva", "beside").unwrap();
+        let seen = |document: &SheetDocument| {
+            let (workbook, sheet) = (document.workbook(), document.workbook().sheet(FIRST_SHEET).unwrap());
+            let (_, chart) = sheet.charts().next().unwrap();
+            let list = workbook.choices_at(FIRST_SHEET, at("A5")).unwrap();
+            let notes = sheet.notes_in(area("A1", "F9")).into_iter().map(|(at, _)| at.name());
+            let drawn = (chart.area(sheet), chart.place(sheet));
+            let words = workbook.typed_choices(FIRST_SHEET, list);
+            (sheet.rules()[0].area, drawn, words, notes.collect::<Vec<_>>().join(" "))
+        };
+        let before = seen(&document);
+        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        let after = seen(&document);
+        assert_eq!((&after.0, &after.1, &after.2), (&before.0, &before.1, &before.2));
+        assert_eq!((&*before.3, &*after.3), ("A2 F2", "F2 A5"));
+        document.undo().unwrap();
+        assert_eq!(seen(&document), before);
+        document.move_lines(FIRST_SHEET, Axis::Row, 4, 1, 9).unwrap();
+        let rule = document.workbook().sheet(FIRST_SHEET).unwrap().rules()[0].area;
+        assert_eq!(rule, area("A2", "A4"), "the moved row left the area");
+    }
+
+    #[test]
+    fn a_row_that_another_inserted_is_in_the_sum_after_a_sort_is_undone() {
+        let mut document = table();
+        document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
+        document.act_for(Author(1));
+        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        document.act_for(Author(2));
+        document.insert_lines(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
+        document.act_for(Author(1));
+        document.undo().unwrap();
+        assert_eq!((typed(&document, "A2"), typed(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
+    }
+
+    #[test]
+    fn a_sorted_sum_is_the_same_after_undo_and_after_redo() {
+        for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
+            let mut document = table();
+            document.type_into(FIRST_SHEET, at("C4"), formula).unwrap();
+            document.arrange_rows(FIRST_SHEET, area("A2", "C5"), &[4, 2, 1, 3]).unwrap();
+            assert_eq!(typed(&document, "C5"), sorted);
+            document.undo().unwrap();
+            assert_eq!(typed(&document, "C4"), formula);
+            document.redo().unwrap();
+            assert_eq!(typed(&document, "C5"), sorted);
+        }
+    }
+
+    #[test]
+    fn a_sum_that_another_wrote_has_all_rows_after_a_sort_is_undone() {
+        let mut document = table();
+        let (ana, ben) = (Author(1), Author(2));
+        document.act_for(ana);
+        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[2, 1, 4, 3]).unwrap();
+        document.act_for(ben);
+        document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
+        document.type_into(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();
+        document.act_for(ana);
+        document.undo().unwrap();
+        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!(typed(&document, "C2"), "=COUNTA(A2:A5)", "a cell that Ben filled goes back with its row");
+        document.undo().unwrap();
+        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Dan".into(), "=COUNTA(A2:A5)".into()));
+        document.redo().unwrap();
+        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
+        assert!(document.can_redo(), "what is kept in its place is no edit of Ana's");
+    }
+}

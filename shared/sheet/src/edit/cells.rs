@@ -1,0 +1,229 @@
+//! Content of cells.
+
+use std::sync::Arc;
+
+use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX};
+use yrs::Map;
+
+use super::inherited::inherited;
+use super::{Area, EditError, Position};
+use crate::cell::{Cell, keeps_text};
+use crate::entry::Typed;
+use crate::format::{NumberFormat, NumberKind};
+use crate::style::Style;
+use crate::{CellKey, Edit, Sheet, SheetDocument, formula, key, read};
+
+impl SheetDocument {
+    /// Enters typed text into a cell.
+    pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<Edit, EditError> {
+        self.type_all(sheet, &[(at, typed)])
+    }
+
+    /// Enters typed texts into many cells in one step.
+    pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        self.type_within(&mut edit, sheet, typed)?;
+        Ok(edit)
+    }
+
+    /// Clears cells.
+    pub fn clear(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        let here = self.sheet(sheet)?;
+        // Visits the cells of the area or the cells with content, whichever are fewer.
+        let mut filled: Vec<CellKey> = if area.cells() <= here.cells.len() {
+            let keys = area.positions().filter_map(|at| here.key_at(at.row, at.col));
+            keys.filter(|key| here.cells.contains_key(key)).collect()
+        } else {
+            let is_inside = |key: &_| here.position(*key).is_some_and(|at| area.contains(at));
+            here.cells.keys().filter(is_inside).collect()
+        };
+        filled.retain(|key| !here.rows.is_filtered(key.row));
+        filled.sort_unstable();
+        let emptied = filled.into_iter().map(|key| (shared_key(here, key), None)).collect();
+        self.put_cells(&mut edit, sheet, emptied)?;
+        Ok(edit)
+    }
+
+    pub(super) fn type_within(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        typed: &[(Position, &str)],
+    ) -> Result<(), EditError> {
+        if typed.len() > SHEET_CELLS_MAX || typed.iter().any(|(_, text)| text.len() > CELL_TEXT_BYTES_MAX) {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let texts: Vec<&str> = typed.iter().map(|(_, text)| *text).collect();
+        let parsed = Typed::parse_all(&texts, self.workbook.input_context()).into_iter().zip(typed);
+        let parsed = parsed.map(|(parsed, (at, text))| {
+            let format = here.key_at(at.row, at.col).and_then(|key| here.number_format(key));
+            let is_text = !text.is_empty() && keeps_text(format);
+            (*at, if is_text { Typed::Text((*text).to_owned()) } else { as_share(format, parsed) })
+        });
+        let parsed = parsed.collect();
+        self.enter(edit, sheet, parsed)
+    }
+
+    /// Enters content that was typed or came from another program, with the formats in which it was written.
+    pub(crate) fn enter(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        mut typed: Vec<(Position, Typed)>,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let first = typed.first().map(|(at, _)| *at);
+        let mut styles = Vec::new();
+        let mut bare = Vec::new();
+        for (at, typed) in &mut typed {
+            let Some(key) = here.key_at(at.row, at.col) else { continue };
+            let old = here.number_format(key);
+            match typed {
+                Typed::Number(number, written) => {
+                    let format;
+                    (*number, format) = settled(old, *number, written.take());
+                    styles.extend(formatted(here, key, format));
+                }
+                Typed::Formula(text) if looks_as_its_cells(old, here.cell(key)) => {
+                    bare.push((key, text.clone()))
+                }
+                _ => {}
+            }
+        }
+        self.put_contents(edit, sheet, typed)?;
+        self.put_styles(edit, sheet, styles)?;
+        // The formulas are read now, because the cells to which they refer may be part of the same edit.
+        let here = self.sheet(sheet)?;
+        let looks = bare.iter().map(|(key, text)| (*key, inherited(text, &self.workbook, here)));
+        let styles = looks.filter_map(|(key, format)| formatted(here, key, format)).collect();
+        self.put_styles(edit, sheet, styles)?;
+        first.map_or(Ok(()), |at| self.fit_texts(edit, sheet, Area::cell(at)))
+    }
+
+    /// Sets the content of cells where it is different.
+    pub(super) fn put_contents(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        contents: Vec<(Position, Typed)>,
+    ) -> Result<(), EditError> {
+        let mut cells = Vec::with_capacity(contents.len());
+        let mut filled = Vec::new();
+        for (at, typed) in contents {
+            let here = self.sheet(sheet)?;
+            let key = match here.key_at(at.row, at.col) {
+                Some(key) => key,
+                // Cells after the end are empty already.
+                None if typed == Typed::Nothing => continue,
+                None => return Err(EditError::Beyond),
+            };
+            let cell = self.cell_of(sheet, typed)?;
+            if here.cells.get(&key) != cell.as_ref() {
+                filled.extend(cell.is_some().then_some(at));
+                cells.push((shared_key(here, key), cell));
+            }
+        }
+        self.put_cells(edit, sheet, cells)?;
+        self.uncover(edit, sheet, &filled)
+    }
+
+    fn cell_of(&self, sheet: &str, typed: Typed) -> Result<Option<Cell>, EditError> {
+        Ok(Some(match typed {
+            Typed::Nothing => return Ok(None),
+            Typed::Number(number, _) => Cell::Number(number),
+            Typed::Bool(value) => Cell::Bool(value),
+            Typed::Text(text) => Cell::Text(text.into()),
+            Typed::Formula(text) => Cell::Formula(formula::store(&text, &self.workbook, sheet)?.into()),
+        }))
+    }
+
+    pub(super) fn put_cells(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        put: Vec<(Arc<str>, Option<Cell>)>,
+    ) -> Result<(), EditError> {
+        if put.is_empty() {
+            return Ok(());
+        }
+        Ok(self.change(edit, |txn, sheets| {
+            let Some(cells) = read::part_of(txn, sheets, sheet, key::CELLS) else { return };
+            for (key, cell) in put {
+                match cell {
+                    Some(cell) => drop(cells.insert(txn, key, cell.to_shared())),
+                    None => drop(cells.remove(txn, &key)),
+                }
+            }
+        })?)
+    }
+}
+
+/// Returns the style of a cell with a new number format, or `None` if the cell has this format already.
+fn formatted(sheet: &Sheet, key: CellKey, format: Option<String>) -> Option<(Arc<str>, Style)> {
+    if format.as_deref() == sheet.number_format(key) {
+        return None;
+    }
+    let style = sheet.style(key).cloned().unwrap_or_default();
+    Some((shared_key(sheet, key), Style { number_format: format, ..style }))
+}
+
+/// Returns true if a formula gets the format of its cells: the cell has no format, or one of a date that was
+/// typed there before.
+fn looks_as_its_cells(format: Option<&str>, before: Option<&Cell>) -> bool {
+    let was_moment = |code| {
+        NumberFormat::parse(code).number_kind() == NumberKind::Moment
+            && matches!(before, Some(Cell::Number(_)))
+    };
+    format.is_none_or(was_moment)
+}
+
+/// Converts a number that was typed into a cell with a percent format: 5 becomes 5%.
+pub(super) fn as_share(format: Option<&str>, typed: Typed) -> Typed {
+    match (typed, format) {
+        (Typed::Number(number, None), Some(code))
+            if NumberFormat::parse(code).number_kind() == NumberKind::Percent =>
+        {
+            let is_share = number.abs() < 1.0;
+            let share = if is_share { number } else { format!("{number}e-2").parse().unwrap_or(number) };
+            Typed::Number(share, Some(code.to_owned()))
+        }
+        (typed, _) => typed,
+    }
+}
+
+/// Returns the content and number format of a cell after a number was typed into it. The cell keeps its
+/// format, unless it would show the number wrongly: a price is no date, and 10.5% is not 11%.
+fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Option<String>) {
+    let Some(code) = old else { return (number, written) };
+    let (format, kept) = (NumberFormat::parse(code), Some(code.to_owned()));
+    let Some(written) = written else {
+        return match format.number_kind() {
+            NumberKind::Moment | NumberKind::Percent | NumberKind::Fraction => (number, None),
+            // The format for 1,200 is extended for 1234.56.
+            _ if number.fract() != 0.0 && code.contains("#,##0") && !code.contains('.') => {
+                (number, Some(code.replace("#,##0", "#,##0.00")))
+            }
+            _ => (number, kept),
+        };
+    };
+    let new = NumberFormat::parse(&written);
+    let fits = match (format.number_kind(), new.number_kind()) {
+        (NumberKind::General | NumberKind::Text, _) => false,
+        (NumberKind::Moment, new) => new == NumberKind::Moment,
+        (_, NumberKind::Moment) | (NumberKind::Currency, NumberKind::Percent) => false,
+        (NumberKind::Percent, new) => new == NumberKind::Percent,
+        _ => true,
+    };
+    (number, if fits && format.shows_all_of(&new) { kept } else { Some(written) })
+}
+
+/// Returns the key of a cell in the shared maps.
+pub(super) fn shared_key(sheet: &Sheet, key: CellKey) -> Arc<str> {
+    let mut text = String::with_capacity(20);
+    sheet.rows.write_id(key.row, &mut text);
+    text.push(':');
+    sheet.cols.write_id(key.col, &mut text);
+    text.into()
+}

@@ -1,0 +1,233 @@
+//! Operations on charts.
+
+use shared::limits::{SHEET_CHARTS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use yrs::Map;
+
+use super::cells::shared_key;
+use super::lines::base36;
+use super::{Area, EditError, Position};
+use crate::chart::guess::Guess;
+use crate::chart::{self, ChartAction, ChartChange, USUAL_SIZE};
+use crate::{Edit, Sheet, SheetDocument, read};
+
+/// Rows between two charts of the same table.
+const ROWS_BETWEEN: usize = 14;
+
+/// Names of properties with their new texts.
+type Properties = Vec<(&'static str, String)>;
+
+impl SheetDocument {
+    /// Carries out an action on the charts of a sheet.
+    pub(crate) fn act_on_charts(&mut self, sheet: &str, action: &ChartAction) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        match action {
+            ChartAction::Insert(area) => self.add_chart(sheet, new_chart(here, *area)),
+            ChartAction::Change(id, change) => {
+                here.chart(id).ok_or(EditError::NoChart)?;
+                let changed = properties(here, change.clone())?;
+                self.put_chart(sheet, id, changed)
+            }
+            ChartAction::Delete(id) => {
+                here.chart(id).ok_or(EditError::NoChart)?;
+                let beginning = chart::key(id, "");
+                let mut edit = self.begin();
+                self.change(&mut edit, |txn, sheets| {
+                    let Some(map) = read::part(txn, sheets, sheet) else { return };
+                    let keys = map.keys(txn).filter(|key| key.starts_with(&beginning)).map(str::to_owned);
+                    for key in keys.collect::<Vec<String>>() {
+                        map.remove(txn, &key);
+                    }
+                })?;
+                Ok(edit)
+            }
+        }
+    }
+
+    /// Adds a chart with these properties.
+    pub(super) fn add_chart(&mut self, sheet: &str, chart: ChartChange) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        if here.charts().count() >= SHEET_CHARTS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let new = properties(here, chart)?;
+        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
+        self.put_chart(sheet, &format!("{}-{}", base36(client), base36(u64::from(clock))), new)
+    }
+
+    fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        if !properties.is_empty() {
+            self.change(&mut edit, |txn, sheets| {
+                let Some(map) = read::part(txn, sheets, sheet) else { return };
+                for (name, text) in properties {
+                    map.insert(txn, chart::key(id, name), text);
+                }
+            })?;
+        }
+        Ok(edit)
+    }
+}
+
+/// Returns all properties of a new chart. It lies at the right of its cells, below other charts there.
+fn new_chart(here: &Sheet, selected: Area) -> ChartChange {
+    let Guess { area, kind, layout } = Guess::of(here, selected);
+    let mut at = Position { row: area.first_row, col: (area.last_col + 2).min(SHEET_COLS_MAX - 1) };
+    while here.charts().any(|(_, other)| other.place(here) == at) && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX {
+        at.row += ROWS_BETWEEN;
+    }
+    ChartChange {
+        kind: Some(kind),
+        title: None,
+        data: Some(area),
+        layout: Some(layout),
+        at: Some(at),
+        size: Some(USUAL_SIZE),
+    }
+}
+
+/// Returns the changed properties.
+pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties, EditError> {
+    let cell = |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
+    let data = change.data.map(|area| -> Result<String, EditError> {
+        Ok(format!("{},{}", cell(area.first_row, area.first_col)?, cell(area.last_row, area.last_col)?))
+    });
+    let [width, height] = chart::sized(change.size.unwrap_or_default());
+    let all = [
+        ("kind", change.kind.map(|kind| kind.word().to_owned())),
+        ("title", change.title.map(|title| chart::title(&title))),
+        ("data", data.transpose()?),
+        ("layout", change.layout.map(|layout| layout.letters())),
+        ("at", change.at.map(|at| cell(at.row, at.col)).transpose()?.map(|cell| cell.to_string())),
+        ("size", change.size.map(|_| format!("{width}x{height}"))),
+    ];
+    Ok(all.into_iter().filter_map(|(name, text)| Some((name, text?))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use shared::protocol::StateVector;
+
+    use super::*;
+    use crate::genesis::FIRST_SHEET;
+    use crate::{Action, Axis, Chart, ChartKind, DataLayout};
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    fn area(from: &str, to: &str) -> Area {
+        Area::between(at(from), at(to))
+    }
+
+    fn sheet_of(rows: &[&str]) -> SheetDocument {
+        let mut document = SheetDocument::new(7).unwrap();
+        for (row, texts) in rows.iter().enumerate() {
+            for (col, text) in texts.split('|').enumerate() {
+                document.type_into(FIRST_SHEET, Position { row, col }, text).unwrap();
+            }
+        }
+        document
+    }
+
+    fn act(document: &mut SheetDocument, action: ChartAction) -> Edit {
+        document.act(FIRST_SHEET, &Action::Chart(action)).unwrap()
+    }
+
+    fn charts(document: &SheetDocument) -> Vec<(String, Chart)> {
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        sheet.charts().map(|(id, chart)| (id.to_owned(), chart.clone())).collect()
+    }
+
+    fn hears(document: &mut SheetDocument, edit: &Edit) {
+        let updates: Vec<&[u8]> = edit.updates.iter().map(|update| &update[..]).collect();
+        document.apply(&updates);
+    }
+
+    #[test]
+    fn the_first_guess_fits_common_tables() {
+        let (names, sides) = ((true, true, false), (true, true, true));
+        for (rows, selected, (kind, layout)) in [
+            (&["Item|Price", "Tea|3", "Milk|2"][..], "B2", (ChartKind::Column, names)),
+            (&["Day|Sales", "2026-03-01|3", "2026-03-02|2"], "A1", (ChartKind::Line, names)),
+            (&["Year|Sales|Cost", "2024|3|1", "2025|2|1", "2026|7|1"], "A2", (ChartKind::Line, names)),
+            (&["|2024|2025|2026", "Rent|3|1|2"], "A2", (ChartKind::Column, sides)),
+            (&["cm|kg", "181|80", "172|71", "190|84"], "A3", (ChartKind::Scatter, names)),
+            (&["3", "1", "2"], "A1", (ChartKind::Column, (false, false, false))),
+        ] {
+            let mut document = sheet_of(rows);
+            act(&mut document, ChartAction::Insert(area(selected, selected)));
+            let (_, chart) = charts(&document).remove(0);
+            let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
+            assert_eq!((chart.kind, (header_row, header_col, series_in_rows)), (kind, layout), "{rows:?}");
+            let shown = chart.area(document.workbook().sheet(FIRST_SHEET).unwrap()).unwrap();
+            assert_eq!((shown.rows(), shown.first_row), (rows.len(), 0), "the whole table: {rows:?}");
+        }
+    }
+
+    #[test]
+    fn a_chart_follows_its_cells_and_undo_brings_it_back() {
+        let mut document = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
+        act(&mut document, ChartAction::Insert(area("A1", "B3")));
+        document.insert_lines(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
+        document.insert_lines(FIRST_SHEET, Axis::Col, 0, 1).unwrap();
+        let (id, chart) = charts(&document).remove(0);
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        assert_eq!((chart.area(sheet), chart.place(sheet)), (Some(area("B1", "C5")), at("E1")));
+        document.delete_lines(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        assert_eq!((chart.area(sheet), chart.place(sheet)), (None, at("E1")));
+        act(&mut document, ChartAction::Delete(id.clone()));
+        assert_eq!(charts(&document), []);
+        document.undo().unwrap();
+        assert_eq!(charts(&document), [(id.clone(), chart)]);
+        document.redo().unwrap();
+        let gone = document.act(FIRST_SHEET, &Action::Chart(ChartAction::Delete(id)));
+        assert_eq!(gone, Err(EditError::NoChart));
+    }
+
+    #[test]
+    fn two_people_change_one_chart_and_a_deleted_one_stays_deleted() {
+        let mut ana = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
+        act(&mut ana, ChartAction::Insert(area("A1", "B3")));
+        let all = ana.document().encode_since(&StateVector::new()).unwrap();
+        let mut ben = SheetDocument::load(8, &all).unwrap();
+        let id = charts(&ben).remove(0).0;
+        let change = |change| ChartAction::Change(id.clone(), change);
+        let titled = ChartChange { title: Some("Prices".into()), ..ChartChange::default() };
+        let renamed = act(&mut ana, change(titled.clone()));
+        let moved = ChartChange { at: Some(at("D9")), size: Some([1, 99_999]), ..ChartChange::default() };
+        let moved = act(&mut ben, change(moved));
+        hears(&mut ana, &moved);
+        hears(&mut ben, &renamed);
+        assert_eq!(charts(&ana), charts(&ben));
+        let (_, chart) = charts(&ana).remove(0);
+        let place = chart.place(ana.workbook().sheet(FIRST_SHEET).unwrap());
+        assert_eq!((&chart.title[..], place, chart.size), ("Prices", at("D9"), [160, 2_000]));
+        let deleted = act(&mut ana, ChartAction::Delete(id.clone()));
+        let renamed = act(&mut ben, change(titled));
+        hears(&mut ana, &renamed);
+        hears(&mut ben, &deleted);
+        assert_eq!((charts(&ana), charts(&ben)), (vec![], vec![]));
+    }
+
+    proptest! {
+        #[test]
+        fn any_stored_text_does_no_harm(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
+            let mut document = sheet_of(&["Item|Price", "Tea|3"]);
+            act(&mut document, ChartAction::Insert(area("A1", "B2")));
+            let id = charts(&document).remove(0).0;
+            let names = ["kind", "title", "data", "layout", "at", "size"];
+            for (at, name) in names.into_iter().enumerate() {
+                document.put_chart(FIRST_SHEET, &id, vec![(name, texts[at].clone())]).unwrap();
+                let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+                for (_, chart) in sheet.charts() {
+                    let place = chart.place(sheet);
+                    prop_assert!(sheet.key_at(place.row, place.col).is_some());
+                    prop_assert!(chart.size.iter().all(|pixels| (160..=2_000).contains(pixels)));
+                }
+                document.undo().unwrap();
+            }
+        }
+    }
+}

@@ -1,0 +1,336 @@
+//! Copies and pastes areas. Inside the document, formulas and styles are copied. From other programs, the
+//! content of tables is pasted.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shared::limits::{
+    LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_MERGES_MAX, SHEET_ROWS_MAX,
+};
+
+use super::cells::{as_share, shared_key};
+use super::merges::{carried, merges_in};
+use super::moving::Cut;
+use super::{Area, EditError, Position};
+use crate::cell::Cell;
+use crate::entry::Typed;
+use crate::style::Style;
+use crate::table::{Table, TooLarge};
+use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, formula};
+
+/// The cell from which a formula was copied. Lines may move before it is pasted.
+#[derive(Debug, Clone, PartialEq)]
+struct Source {
+    cell: CellKey,
+    /// The formula in its stored form.
+    formula: Arc<str>,
+}
+
+/// A copied or cut area.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Clipboard {
+    /// Positions of the copied rows. Rows that a filter leaves out are not copied.
+    rows: Vec<usize>,
+    first_col: usize,
+    cols: usize,
+    /// Content and style of each cell, row by row. Formulas are in the form in which they are shown.
+    cells: Vec<(Typed, Option<Style>)>,
+    /// Merged cells among them. There are none if a filter leaves out rows.
+    merges: Vec<Area>,
+    sheet: SheetId,
+    /// Sources of the formulas, by their index in `cells`.
+    sources: BTreeMap<usize, Source>,
+    /// Ids of the cells, if they were cut and must be moved.
+    pub(super) cut: Option<Cut>,
+}
+
+impl Clipboard {
+    /// Returns true if pasting moves the cells.
+    pub fn is_cut(&self) -> bool {
+        self.cut.is_some()
+    }
+
+    /// Returns the current area of the cut cells, if all of them are in this sheet.
+    pub fn cut_from(&self, sheet: &Sheet) -> Option<Area> {
+        self.cut.as_ref()?.area(sheet)
+    }
+
+    /// Returns the cells that one copy fills when it is pasted into an area.
+    pub fn placed(&self, into: Area) -> Area {
+        let (last_row, last_col) =
+            (into.first_row + self.rows.len().max(1) - 1, into.first_col + self.cols - 1);
+        Area { last_row, last_col, ..into }
+    }
+
+    /// Returns the area that was copied, up to its last cell with content.
+    pub fn source(&self, area: Area) -> Area {
+        let last_row = self.rows.last().copied().unwrap_or(area.first_row);
+        Area { last_row, last_col: area.first_col + self.cols - 1, ..area }
+    }
+}
+
+/// The rows that pasted cells reach. With a filter, these are only the rows that it shows.
+struct Landing {
+    into: Area,
+    rows: Option<Vec<usize>>,
+}
+
+impl Landing {
+    /// Finds the rows from the start of an area on, at least this number.
+    fn of(sheet: &Sheet, into: Area, count: usize) -> Landing {
+        if !sheet.rows.has_filter() {
+            return Landing { into, rows: None };
+        }
+        let is_whole = into.last_row + 1 == SHEET_ROWS_MAX;
+        let count = if is_whole { count } else { count.max(into.rows()) };
+        let rows: Vec<usize> = sheet.rows.unfiltered(into.first_row..sheet.rows.len()).take(count).collect();
+        let inside = rows.partition_point(|row| *row <= into.last_row);
+        let last_row = if is_whole { into.last_row } else { inside.max(1) - 1 };
+        Landing { into: Area { first_row: 0, last_row, ..into }, rows: Some(rows) }
+    }
+
+    /// Returns the position of a cell that is placed in the area `into`.
+    fn at(&self, at: Position) -> Position {
+        let beyond = SHEET_ROWS_MAX;
+        let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
+        Position { row, ..at }
+    }
+
+    /// The same for merged cells. `None` if rows would come between them.
+    fn area(&self, area: Area) -> Option<Area> {
+        let [first_row, last_row] =
+            [area.first_row, area.last_row].map(|row| self.at(Position { row, col: 0 }).row);
+        Some(Area { first_row, last_row, ..area }).filter(|landed| landed.rows() == area.rows())
+    }
+}
+
+impl SheetDocument {
+    /// Copies an area. Whole rows and columns are copied up to the last cell with content.
+    pub fn copy(&self, sheet: &str, area: Area) -> Result<Clipboard, EditError> {
+        let here = self.sheet(sheet)?;
+        let area = filled(here, area);
+        if area.cells() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let rows: Vec<usize> = here.rows.unfiltered(area.first_row..area.last_row + 1).collect();
+        let places = rows
+            .iter()
+            .flat_map(|row| (area.first_col..=area.last_col).map(move |col| Position { row: *row, col }));
+        let places: Vec<Position> = places.collect();
+        let source = |(n, at): (usize, &Position)| {
+            let cell = here.key_at(at.row, at.col)?;
+            match here.cell(cell)? {
+                Cell::Formula(formula) => Some((n, Source { cell, formula: formula.clone() })),
+                _ => None,
+            }
+        };
+        Ok(Clipboard {
+            sheet: here.id().clone(),
+            sources: places.iter().enumerate().filter_map(source).collect(),
+            cells: places.into_iter().map(|at| self.content(here, at)).collect(),
+            merges: if rows.len() == area.rows() { merges_in(here, area) } else { Vec::new() },
+            rows,
+            first_col: area.first_col,
+            cols: area.cols(),
+            cut: None,
+        })
+    }
+
+    /// Returns the content and the style of a cell.
+    pub(super) fn content(&self, here: &Sheet, at: Position) -> (Typed, Option<Style>) {
+        let Some(key) = here.key_at(at.row, at.col) else { return (Typed::Nothing, None) };
+        let typed = match here.cell(key) {
+            None => Typed::Nothing,
+            Some(Cell::Number(number)) => Typed::Number(*number, None),
+            Some(Cell::Text(text)) => Typed::Text(text.to_string()),
+            Some(Cell::Bool(value)) => Typed::Bool(*value),
+            Some(Cell::Formula(_)) => Typed::Formula(self.workbook.typed(here, key)),
+        };
+        (typed, here.style(key).cloned())
+    }
+
+    /// Cuts an area. Its cells move when it is pasted for the first time.
+    pub fn cut(&self, sheet: &str, area: Area) -> Result<Clipboard, EditError> {
+        let here = self.sheet(sheet)?;
+        let cut = Some(Cut::of(here, area));
+        Ok(Clipboard { cut, ..self.copy(sheet, area)? })
+    }
+
+    /// Pastes into an area, starting at its first cell. If several copies fill the area exactly, it is filled
+    /// with copies. References without `$` move. Cut cells are moved themselves, and references to them
+    /// follow.
+    pub fn paste(&mut self, sheet: &str, into: Area, copied: &Clipboard) -> Result<Edit, EditError> {
+        if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
+            return self.move_cells(sheet, Position { row: into.first_row, col: into.first_col }, cut);
+        }
+        let formulas = self.copied_formulas(copied)?;
+        let mut typed = Vec::new();
+        let mut styles = Vec::new();
+        let landing = Landing::of(self.sheet(sheet)?, into, copied.rows.len());
+        let tiles = tiles(landing.into, copied.rows.len(), copied.cols)?;
+        check_length(copied.cells.iter().map(|(cell, _)| cell), tiles.len())?;
+        let room = SHEET_MERGES_MAX.saturating_sub(self.sheet(sheet)?.merges.len());
+        if tiles.len().saturating_mul(copied.merges.len()) > room {
+            return Err(EditError::TooLarge);
+        }
+        let from = Position { row: copied.rows.first().copied().unwrap_or(0), col: copied.first_col };
+        let mut merges = Vec::new();
+        for first in tiles {
+            merges.extend(
+                copied.merges.iter().filter_map(|merged| landing.area(carried(*merged, from, first))),
+            );
+            let way = |to: usize, from: usize| to as isize - from as isize;
+            for (n, (cell, style)) in copied.cells.iter().enumerate() {
+                let to = Position { row: first.row + n / copied.cols, col: first.col + n % copied.cols };
+                let to = landing.at(to);
+                let cell = match formulas.get(&n) {
+                    Some((shown, from)) => {
+                        let (down, right) = (way(to.row, from.row), way(to.col, from.col));
+                        Typed::Formula(formula::shift(shown, down, right)?)
+                    }
+                    None => cell.clone(),
+                };
+                typed.push((to, cell));
+                styles.push((to, style.clone()));
+            }
+        }
+        let mut edit = self.begin();
+        // Only the content can be refused, so it comes first.
+        self.put_contents(&mut edit, sheet, typed)?;
+        self.put_looks(&mut edit, sheet, styles)?;
+        self.put_merges(&mut edit, sheet, &merges)?;
+        Ok(edit)
+    }
+
+    /// Returns the copied formulas as they read now, with the current positions of their cells. Lines may
+    /// have moved since they were copied. Refuses to guess if their cells have changed too, because sorting
+    /// writes formulas anew.
+    fn copied_formulas(&self, copied: &Clipboard) -> Result<BTreeMap<usize, (String, Position)>, EditError> {
+        let mut formulas = BTreeMap::new();
+        for (n, Source { cell, formula }) in &copied.sources {
+            let Some((Typed::Formula(shown), _)) = copied.cells.get(*n) else { continue };
+            let here = self.workbook.sheet(&copied.sheet).ok_or(EditError::CopyAgain)?;
+            let (row, col) = here.position(*cell).ok_or(EditError::CopyAgain)?;
+            let now = self.workbook.typed(here, *cell);
+            let is_same = matches!(here.cell(*cell), Some(Cell::Formula(other)) if other == formula);
+            let was_at = (copied.rows[n / copied.cols], copied.first_col + n % copied.cols);
+            let has_moved = || {
+                was_at != (row, col) || formula::show(formula, &self.workbook, Some(&copied.sheet)) != *shown
+            };
+            let text = match is_same || now == *shown {
+                true => now,
+                false if has_moved() => return Err(EditError::CopyAgain),
+                false => shown.clone(),
+            };
+            formulas.insert(*n, (text, Position { row, col }));
+        }
+        Ok(formulas)
+    }
+
+    /// Pastes text with tabs from another program. Each field is read as if it were typed.
+    pub fn paste_text(&mut self, sheet: &str, into: Area, text: &str) -> Result<Edit, EditError> {
+        let table = Table::from_text(text, self.workbook.input_context())?;
+        self.paste_table(sheet, into, &table)
+    }
+
+    /// Pastes the tables in HTML from another program, with exact values if the HTML has them. Returns `None`
+    /// if there is no table.
+    pub fn paste_html(&mut self, sheet: &str, into: Area, html: &str) -> Result<Option<Edit>, EditError> {
+        let table = Table::from_html(html, self.workbook.input_context())?;
+        table.map(|table| self.paste_table(sheet, into, &table)).transpose()
+    }
+
+    fn paste_table(&mut self, sheet: &str, into: Area, table: &Table) -> Result<Edit, EditError> {
+        let landing = Landing::of(self.sheet(sheet)?, into, table.rows);
+        let tiles = tiles(landing.into, table.rows, table.cols)?;
+        check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;
+        let placed = tiles.iter().flat_map(|first| {
+            let place = |at: Position| Position { row: first.row + at.row, col: first.col + at.col };
+            let landing = &landing;
+            table.cells.iter().map(move |(at, typed)| (landing.at(place(*at)), typed.clone()))
+        });
+        let here = self.sheet(sheet)?;
+        let placed = placed.map(|(at, typed)| match here.key_at(at.row, at.col) {
+            Some(key) if !table.exact => (at, as_share(here.number_format(key), typed)),
+            _ => (at, typed),
+        });
+        let placed = placed.collect();
+        let mut edit = self.begin();
+        self.enter(&mut edit, sheet, placed)?;
+        Ok(edit)
+    }
+
+    /// Replaces the styles of cells.
+    pub(super) fn put_looks(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        looks: Vec<(Position, Option<Style>)>,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let styles = looks.into_iter().filter_map(|(to, style)| {
+            let key = here.key_at(to.row, to.col)?;
+            let style = style.or_else(|| here.style(key).map(|_| Style::default()))?;
+            (here.style(key) != Some(&style)).then(|| (shared_key(here, key), style))
+        });
+        let styles = styles.collect();
+        self.put_styles(edit, sheet, styles)
+    }
+}
+
+/// Removes the rows and columns after the last cell from an area that reaches the end of the sheet.
+pub(super) fn filled(sheet: &Sheet, area: Area) -> Area {
+    // Whole rows or columns that are merged would make every copy of them too large.
+    let merges = merges_in(sheet, area)
+        .into_iter()
+        .filter(|merged| merged.rows() < SHEET_ROWS_MAX && merged.cols() < SHEET_COLS_MAX);
+    let (rows, cols) = merges.fold(sheet.used(), |(rows, cols), merged| {
+        (rows.max(merged.last_row + 1), cols.max(merged.last_col + 1))
+    });
+    let last = |first: usize, last: usize, max: usize, used: usize| match last + 1 == max {
+        true => used.max(first + 1) - 1,
+        false => last,
+    };
+    Area {
+        last_row: last(area.first_row, area.last_row, SHEET_ROWS_MAX, rows),
+        last_col: last(area.first_col, area.last_col, SHEET_COLS_MAX, cols),
+        ..area
+    }
+}
+
+/// Returns the first cell of each copy when a block of cells is pasted. Whole rows and columns get only one
+/// copy, because they were selected by a click on a header.
+fn tiles(into: Area, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
+    let (rows, cols) = (rows.max(1), cols.max(1));
+    let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };
+    let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };
+    let fills = height.is_multiple_of(rows) && width.is_multiple_of(cols);
+    let (down, right) = if fills { (height / rows, width / cols) } else { (1, 1) };
+    if down.saturating_mul(right).saturating_mul(rows).saturating_mul(cols) > SHEET_CELLS_MAX {
+        return Err(EditError::TooLarge);
+    }
+    let place = |n: usize| Position {
+        row: into.first_row + n / right * rows,
+        col: into.first_col + n % right * cols,
+    };
+    Ok((0..down * right).map(place).collect())
+}
+
+/// Refuses to fill cells with more text than a message may have.
+pub(super) fn check_length<'a>(
+    cells: impl Iterator<Item = &'a Typed>,
+    copies: usize,
+) -> Result<(), EditError> {
+    let length = |cell: &Typed| match cell {
+        Typed::Text(text) | Typed::Formula(text) => text.len(),
+        Typed::Nothing | Typed::Number(..) | Typed::Bool(_) => 0,
+    };
+    let bytes = cells.map(length).sum::<usize>().saturating_mul(copies);
+    if bytes > LONG_MESSAGE_BYTES_MAX { Err(EditError::TooLarge) } else { Ok(()) }
+}
+
+impl From<TooLarge> for EditError {
+    fn from(TooLarge: TooLarge) -> EditError {
+        EditError::TooLarge
+    }
+}

@@ -1,0 +1,95 @@
+//! Fills cells from their neighbours: numbers, dates and names go on, formulas move, and the rest repeats.
+
+use shared::limits::SHEET_CELLS_MAX;
+
+use super::clipboard::{check_length, filled};
+use super::{Area, EditError, Position};
+use crate::entry::Typed;
+use crate::series::{Given, Series};
+use crate::style::Style;
+use crate::{Edit, Sheet, SheetDocument, formula};
+
+impl SheetDocument {
+    /// Continues the cells of `from` in the rest of `into`, which is longer in one direction. With `copies`,
+    /// all cells repeat. Rows that a filter leaves out are neither read nor filled.
+    pub fn continue_cells(
+        &mut self,
+        sheet: &str,
+        from: Area,
+        into: Area,
+        copies: bool,
+    ) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        let (from, into) = (filled(here, from), filled(here, into));
+        if into.cells() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let down = (into.first_row, into.last_row) != (from.first_row, from.last_row);
+        let rows = |first: usize, end: usize| here.rows.unfiltered(first..end).collect::<Vec<usize>>();
+        let cols = |first: usize, end: usize| (first..end).collect::<Vec<usize>>();
+        let (given, before, after, across) = if down {
+            let given = rows(from.first_row, from.last_row + 1);
+            let (before, after) =
+                (rows(into.first_row, from.first_row), rows(from.last_row + 1, into.last_row + 1));
+            (given, before, after, cols(from.first_col, from.last_col + 1))
+        } else {
+            let given = cols(from.first_col, from.last_col + 1);
+            let (before, after) =
+                (cols(into.first_col, from.first_col), cols(from.last_col + 1, into.last_col + 1));
+            (given, before, after, rows(from.first_row, from.last_row + 1))
+        };
+        if given.is_empty() {
+            return Ok(self.begin());
+        }
+        let count = given.len() as i64;
+        let before = before.iter().rev().zip(1..).map(|(line, n): (&usize, i64)| (*line, -n));
+        let targets: Vec<(usize, i64)> = before
+            .chain(after.into_iter().zip(0..).map(|(line, n): (usize, i64)| (line, count + n)))
+            .collect();
+        let place = |along: usize, across: usize| {
+            if down { Position { row: along, col: across } } else { Position { row: across, col: along } }
+        };
+        let (mut contents, mut looks) = (Vec::new(), Vec::new());
+        for line in across {
+            let cells: Vec<(Typed, Option<Style>)> =
+                given.iter().map(|along| self.content(here, place(*along, line))).collect();
+            let format = |style: &Option<Style>| style.as_ref().and_then(|style| style.number_format.clone());
+            let formats: Vec<Option<String>> = cells.iter().map(|(_, style)| format(style)).collect();
+            let read: Vec<Given<'_>> =
+                cells.iter().map(|(typed, _)| typed).zip(formats.iter().map(Option::as_deref)).collect();
+            let series = if copies { None } else { Series::of(&read, here.locale()) };
+            for (along, n) in &targets {
+                let copied = n.rem_euclid(count) as usize;
+                let to = place(*along, line);
+                let typed = match (series.as_ref().and_then(|series| series.at(*n)), &cells[copied].0) {
+                    (Some(next), _) => next,
+                    (None, Typed::Formula(shown)) => {
+                        let way = *along as isize - given[copied] as isize;
+                        let (rows, cols) = if down { (way, 0) } else { (0, way) };
+                        Typed::Formula(formula::shift(shown, rows, cols)?)
+                    }
+                    (None, same) => same.clone(),
+                };
+                contents.push((to, typed));
+                looks.push((to, cells[copied].1.clone()));
+            }
+        }
+        check_length(contents.iter().map(|(_, typed)| typed), 1)?;
+        let mut edit = self.begin();
+        // Only the content can be refused, so it comes first.
+        self.put_contents(&mut edit, sheet, contents)?;
+        self.put_looks(&mut edit, sheet, looks)?;
+        Ok(edit)
+    }
+}
+
+impl Sheet {
+    /// Returns the last row to which a double click at the fill handle fills: as far as the column beside the
+    /// area has content. The left one counts first.
+    pub fn fill_end(&self, area: Area) -> Option<usize> {
+        let is_filled = |row: usize, col: usize| self.cell_at(row, col).is_some();
+        let beside = [area.first_col.checked_sub(1), Some(area.last_col + 1)];
+        let col = beside.into_iter().flatten().find(|col| is_filled(area.last_row + 1, *col))?;
+        (area.last_row + 1..self.rows.len()).take_while(|row| is_filled(*row, col)).last()
+    }
+}

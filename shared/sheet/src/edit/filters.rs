@@ -1,0 +1,72 @@
+//! The filters: for everybody, and for one person.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use shared::limits::{FILTER_BYTES_MAX, SHEET_LINES_AT_ONCE_MAX, SHEET_SIZE_RUNS_MAX};
+use yrs::Any;
+
+use super::{Axis, EditError};
+use crate::filter::{Filter, OwnFilters};
+use crate::lines::{Line, Lines};
+use crate::{Edit, SheetDocument};
+
+/// New attributes of lines. `None` removes one.
+type Put = Vec<(String, Option<Any>)>;
+
+impl SheetDocument {
+    /// Sets the filters of the person who acts next. They are not part of the document.
+    pub fn set_own_filters(&mut self, own: &OwnFilters) {
+        self.workbook.set_own_filters(own);
+    }
+
+    /// Replaces the filter for everybody. `hidden` are the rows that it leaves out.
+    pub fn filter_for_all(
+        &mut self,
+        sheet: &str,
+        filter: Option<&Filter>,
+        hidden: &[Line],
+    ) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        let (rows, cols) = (here.rows(), here.cols());
+        let mut places: Vec<usize> = hidden.iter().filter_map(|row| rows.position(*row)).collect();
+        places.sort_unstable();
+        // Browsers are told only so many runs of hidden rows.
+        let runs = places.chunk_by(|one, other| one + 1 == *other).count();
+        if hidden.len() > SHEET_LINES_AT_ONCE_MAX || runs > SHEET_SIZE_RUNS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let header = filter.map(|filter| {
+            let (first, last) = filter.cols;
+            (filter.header, format!("{},{}", cols.id(first), cols.id(last)))
+        });
+        let mut of_rows = descriptions(rows, header.into_iter().collect());
+        let conditions = filter.into_iter().flat_map(|filter| &filter.conditions);
+        let conditions: Vec<(Line, String)> = conditions.map(|(col, one)| (*col, one.to_json())).collect();
+        if conditions.iter().any(|(_, json)| json.len() > FILTER_BYTES_MAX) {
+            return Err(EditError::TooLarge);
+        }
+        let of_cols = descriptions(cols, conditions);
+        let (before, after): (BTreeSet<Line>, BTreeSet<Line>) =
+            (rows.filtered().collect(), hidden.iter().copied().collect());
+        let key = |row: &Line| format!("{}/q", rows.id(*row));
+        of_rows.extend(before.difference(&after).map(|row| (key(row), None)));
+        of_rows.extend(after.difference(&before).map(|row| (key(row), Some(Any::Bool(true)))));
+        let mut edit = self.begin();
+        self.put_attributes(&mut edit, sheet, Axis::Row, of_rows)?;
+        self.put_attributes(&mut edit, sheet, Axis::Col, of_cols)?;
+        Ok(edit)
+    }
+}
+
+/// Returns the changes that replace all descriptions of filters in these lines.
+fn descriptions(lines: &Lines, new: Vec<(Line, String)>) -> Put {
+    let key = |line: Line| format!("{}/f", lines.id(line));
+    // A careless program may have stored thousands of them.
+    let (new, known): (BTreeMap<Line, String>, BTreeMap<Line, &str>) =
+        (new.into_iter().collect(), lines.filters().collect());
+    let gone = known.keys().filter(|line| !new.contains_key(*line));
+    let mut put: Put = gone.map(|line| (key(*line), None)).collect();
+    let new = new.into_iter().filter(|(line, text)| known.get(line) != Some(&&**text));
+    put.extend(new.map(|(line, text)| (key(line), Some(Any::from(text)))));
+    put
+}

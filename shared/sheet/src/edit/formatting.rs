@@ -1,0 +1,290 @@
+//! Changes of the look of cells: colours, positions, borders, number formats.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use shared::limits::{SHEET_CELLS_MAX, SHEET_FITTED_CELLS_MAX};
+use yrs::{Any, Map};
+
+use super::merges::filled;
+use super::{Area, Axis, EditError};
+use crate::style::{Align, Border, Borders, Style, VerticalAlign};
+use crate::{Cell, Edit, Line, SheetDocument, key, read};
+
+/// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StyleChange {
+    /// Colour of the letters, `#rrggbb`. `None` for the usual one.
+    Color(Option<String>),
+    /// Colour of the cells, `#rrggbb`. `None` for the usual one.
+    Fill(Option<String>),
+    /// Horizontal position of the text. `None` to have it depend on the value.
+    Align(Option<Align>),
+    /// Vertical position of the text. `None` for the usual one.
+    Vertical(Option<VerticalAlign>),
+    /// Shows long texts in several lines, or not.
+    Wrap(bool),
+    /// Number format, such as `0.00`. `None` to show each number as short as possible.
+    Number(Option<String>),
+    /// Sets or removes lines at these sides.
+    Borders(Sides, Option<Border>),
+    /// Removes all styles.
+    Clear,
+}
+
+/// Sides of the cells in an area.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Sides {
+    /// All sides of all cells.
+    All,
+    /// The outline of the area.
+    Outer,
+    /// All sides inside the area.
+    Inner,
+    /// Above the first row.
+    Top,
+    /// Right of the last column.
+    Right,
+    /// Below the last row.
+    Bottom,
+    /// Left of the first column.
+    Left,
+}
+
+/// One side of a cell.
+type Side = fn(&mut Borders) -> &mut Option<Border>;
+
+const TOP: Side = |borders| &mut borders.top;
+const RIGHT: Side = |borders| &mut borders.right;
+const BOTTOM: Side = |borders| &mut borders.bottom;
+const LEFT: Side = |borders| &mut borders.left;
+
+impl StyleChange {
+    fn apply(&self, style: &mut Style) {
+        match self {
+            StyleChange::Color(color) => style.color.clone_from(color),
+            StyleChange::Fill(fill) => style.fill.clone_from(fill),
+            StyleChange::Align(align) => style.align = *align,
+            StyleChange::Vertical(vertical) => style.vertical = *vertical,
+            StyleChange::Wrap(wrap) => style.wrap = *wrap,
+            StyleChange::Number(format) => style.number_format.clone_from(format),
+            StyleChange::Clear => *style = Style::default(),
+            // Borders depend on the position of the cell.
+            StyleChange::Borders(..) => {}
+        }
+    }
+}
+
+impl SheetDocument {
+    /// Changes the look of cells in one step.
+    pub fn format(&mut self, sheet: &str, area: Area, change: &StyleChange) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        if let StyleChange::Borders(sides, line) = change {
+            self.put_borders(&mut edit, sheet, area, *sides, line.as_ref())?;
+            return Ok(edit);
+        }
+        self.restyle_within(&mut edit, sheet, area, |style| change.apply(style))?;
+        if *change == StyleChange::Wrap(true) {
+            self.fit_texts(&mut edit, sheet, area)?;
+        }
+        Ok(edit)
+    }
+
+    fn put_borders(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        area: Area,
+        sides: Sides,
+        line: Option<&Border>,
+    ) -> Result<(), EditError> {
+        // Some of the areas below are smaller. So the whole one is refused before anything is changed.
+        let is_whole = area.last_row + 1 == Axis::Row.lines() || area.last_col + 1 == Axis::Col.lines();
+        if !is_whole && area.cells() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let mut put = |area: Area, side: Side, line: Option<&Border>| {
+            self.restyle_within(edit, sheet, area, |style| *side(&mut style.borders) = line.cloned())
+        };
+        let Area { first_row, first_col, last_row, last_col } = area;
+        // A line at the end of the sheet would make the last row a used one.
+        let (ends_down, ends_right) = (last_row + 1 == Axis::Row.lines(), last_col + 1 == Axis::Col.lines());
+        if matches!(sides, Sides::All | Sides::Inner) {
+            // Both neighbours have a line between them. So only one of them gets it here.
+            if first_row < last_row {
+                let above = if ends_down { last_row } else { last_row - 1 };
+                put(Area { last_row: above, ..area }, BOTTOM, line)?;
+                put(Area { first_row: first_row + 1, ..area }, TOP, None)?;
+            }
+            if first_col < last_col {
+                let before = if ends_right { last_col } else { last_col - 1 };
+                put(Area { last_col: before, ..area }, RIGHT, line)?;
+                put(Area { first_col: first_col + 1, ..area }, LEFT, None)?;
+            }
+        }
+        let is_edge = |side| matches!(sides, Sides::All | Sides::Outer) || sides == side;
+        if is_edge(Sides::Top) {
+            put(Area { last_row: first_row, ..area }, TOP, line)?;
+            if let Some(above) = first_row.checked_sub(1) {
+                put(Area { first_row: above, last_row: above, ..area }, BOTTOM, None)?;
+            }
+        }
+        if is_edge(Sides::Left) {
+            put(Area { last_col: first_col, ..area }, LEFT, line)?;
+            if let Some(before) = first_col.checked_sub(1) {
+                put(Area { first_col: before, last_col: before, ..area }, RIGHT, None)?;
+            }
+        }
+        if is_edge(Sides::Bottom) && !ends_down {
+            put(Area { first_row: last_row, ..area }, BOTTOM, line)?;
+            put(Area { first_row: last_row + 1, last_row: last_row + 1, ..area }, TOP, None)?;
+        }
+        if is_edge(Sides::Right) && !ends_right {
+            put(Area { first_col: last_col, ..area }, RIGHT, line)?;
+            put(Area { first_col: last_col + 1, last_col: last_col + 1, ..area }, LEFT, None)?;
+        }
+        Ok(())
+    }
+
+    /// Makes rows high enough for their texts of several lines. Rows never get lower.
+    pub(super) fn fit_texts(&mut self, edit: &mut Edit, sheet: &str, area: Area) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let mut heights: BTreeMap<Line, f64> = BTreeMap::new();
+        for at in filled(here, area).into_iter().take(SHEET_FITTED_CELLS_MAX) {
+            let Some(key) = here.key_at(at.row, at.col) else { continue };
+            let Some(Cell::Text(text)) = here.cell(key) else { continue };
+            let is_wrapped = text.contains('\n') || here.style(key).is_some_and(|style| style.wrap);
+            // The text of a merged cell has the room of several rows or columns.
+            if !is_wrapped || here.merged().at(at).is_some() {
+                continue;
+            }
+            let size = |axis: Axis, line| here.lines(axis).attributes(line).size.unwrap_or(axis.usual_size());
+            let height = height_of(text, size(Axis::Col, key.col));
+            if height > size(Axis::Row, key.row) {
+                let highest = heights.entry(key.row).or_default();
+                *highest = highest.max(height);
+            }
+        }
+        if heights.is_empty() {
+            return Ok(());
+        }
+        let heights: Vec<(String, f64)> =
+            heights.into_iter().map(|(row, height)| (format!("{}/h", here.rows().id(row)), height)).collect();
+        Ok(self.change(edit, |txn, sheets| {
+            let Some(rows) = read::part_of(txn, sheets, sheet, key::ROW_ATTRIBUTES) else { return };
+            for (key, height) in heights {
+                rows.insert(txn, key, Any::from(height));
+            }
+        })?)
+    }
+}
+
+/// Height of a line of text, and of the space above and below the text, pixels.
+const LINE_HEIGHT: f64 = 20.0;
+const SPACE: f64 = 6.0;
+/// Highest row that a text gets by itself, pixels.
+const HEIGHT_MAX: f64 = 400.0;
+
+/// Returns the height of a row in which a text is wrapped, pixels. Each screen has its own letters, so this
+/// is an estimate. It is rather too high than too low.
+fn height_of(text: &str, width: f64) -> f64 {
+    let room = (width - 14.0).max(20.0);
+    let lines: usize = text.split('\n').map(|line| lines_of(line, room)).sum();
+    (lines as f64 * LINE_HEIGHT + SPACE).min(HEIGHT_MAX)
+}
+
+fn lines_of(text: &str, room: f64) -> usize {
+    let letter = |letter: char| match letter {
+        'i' | 'j' | 'l' | 'I' | '.' | ',' | ';' | ':' | '\'' | '!' | '|' | ' ' | '(' | ')' => 4.5,
+        'f' | 'r' | 't' | '-' | '/' => 6.0,
+        'm' | 'w' | 'M' | 'W' | '@' | '%' => 13.0,
+        'A'..='Z' => 10.0,
+        '\u{1100}'.. => 15.0,
+        _ => 8.3,
+    };
+    let (mut lines, mut used) = (1, 0.0);
+    for word in text.split_inclusive(' ') {
+        let length: f64 = word.chars().map(letter).sum();
+        if used > 0.0 && used + length > room {
+            (lines, used) = (lines + 1, 0.0);
+        }
+        used += length;
+        // A word that is longer than the cell is broken.
+        while used > room {
+            (lines, used) = (lines + 1, used - room);
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Position;
+    use crate::genesis::FIRST_SHEET;
+
+    fn area(from: &str, to: &str) -> Area {
+        Area::between(Position::named(from).unwrap(), Position::named(to).unwrap())
+    }
+
+    /// The sides of the cells with a line, such as `A1:tl`.
+    fn lines(document: &SheetDocument) -> String {
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let cells = area("A1", "D4").positions().filter_map(|at| {
+            let mut borders = sheet.style(sheet.key_at(at.row, at.col)?)?.borders.clone();
+            let sides = [("t", TOP), ("r", RIGHT), ("b", BOTTOM), ("l", LEFT)];
+            let sides: String = sides
+                .iter()
+                .filter(|(_, side)| side(&mut borders).is_some())
+                .map(|(name, _)| *name)
+                .collect();
+            (!sides.is_empty()).then(|| format!("{}:{sides}", at.name()))
+        });
+        cells.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn two_cells_share_the_line_between_them() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let mut draw = |from: &str, to: &str, sides, line: Option<Border>| {
+            document.format(FIRST_SHEET, area(from, to), &StyleChange::Borders(sides, line)).unwrap();
+            lines(&document)
+        };
+        let line = || Some(Border::default());
+        assert_eq!(draw("B2", "C3", Sides::Outer, line()), "B2:tl C2:tr B3:bl C3:rb");
+        assert_eq!(draw("B2", "C3", Sides::Inner, line()), "B2:trbl C2:trb B3:rbl C3:rb");
+        assert_eq!(draw("C1", "C1", Sides::Bottom, None), "B2:trbl C2:rb B3:rbl C3:rb", "the line above C2");
+        assert_eq!(draw("B2", "C3", Sides::All, None), "");
+        document.undo().unwrap();
+        assert_eq!(lines(&document), "B2:trbl C2:rb B3:rbl C3:rb", "it was one step");
+    }
+
+    #[test]
+    fn lines_around_a_whole_column_leave_room_for_more_rows() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let column = Area { first_row: 0, last_row: Axis::Row.lines() - 1, first_col: 1, last_col: 1 };
+        let around = StyleChange::Borders(Sides::All, Some(Border::default()));
+        document.format(FIRST_SHEET, column, &around).unwrap();
+        assert_eq!(lines(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");
+        document.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+    }
+
+    #[test]
+    fn a_row_grows_with_its_wrapped_text() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let at = Position::named("A2").unwrap();
+        document.type_into(FIRST_SHEET, at, "Delivery and mounting of the oak worktop").unwrap();
+        let height = |document: &SheetDocument| {
+            document.workbook().sheet(FIRST_SHEET).unwrap().rows().sizes().next().map(|(_, size)| size)
+        };
+        assert_eq!(height(&document), None);
+        document.format(FIRST_SHEET, Area::cell(at), &StyleChange::Wrap(true)).unwrap();
+        assert_eq!(height(&document), Some(86.0));
+        document.type_into(FIRST_SHEET, at, "Delivery\nand\nmounting\nof\nthe worktop").unwrap();
+        assert_eq!(height(&document), Some(106.0));
+        document.undo().unwrap();
+        assert_eq!(height(&document), Some(86.0), "text and height are one step");
+    }
+}

@@ -1,0 +1,350 @@
+//! Fills a new document with the content of a file.
+
+use std::sync::Arc;
+
+use rustidocs_document::people::person::Person;
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, CHOICES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX,
+    SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX,
+};
+use yrs::{Any, Map};
+
+use super::cells::shared_key;
+use super::{Axis, EditError};
+use crate::action::LineRange;
+use crate::book::{Book, BookCell, BookChart, BookLines, BookList, BookNote, BookSheet};
+use crate::cell::Cell;
+use crate::choices::Source;
+use crate::entry::Typed;
+use crate::names::is_usable_name;
+use crate::read::{self, ALL};
+use crate::{ChartChange, Edit, SheetDocument, SheetId, formula, key, notes};
+
+/// Approximate length of an entry of a map in an update, without its key and text, bytes.
+const ENTRY_BYTES: usize = 16;
+
+/// Entries of a shared map.
+type Entries = Vec<(Arc<str>, Any)>;
+
+/// Parts of a file that a document could not take as they were.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct NotTaken {
+    /// Formulas that cannot be stored. Their cells have the last known values.
+    pub formulas: usize,
+    /// Names for formulas that cannot be used here.
+    pub names: usize,
+    /// Notes beyond the most that a document has.
+    pub notes: usize,
+    /// Charts beyond the most that a sheet has.
+    pub charts: usize,
+    /// Conditional formats that are too many, or cannot be used here.
+    pub rules: usize,
+    /// Lists that are too many, or whose words cannot be found.
+    pub lists: usize,
+}
+
+impl SheetDocument {
+    /// Fills a new document. The edit has many short updates, so that nobody waits long for one of them.
+    pub fn import(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
+        self.without_history(|document| document.import_book(book))
+    }
+
+    fn import_book(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
+        let (mut edit, mut not_taken) = (self.begin(), NotTaken::default());
+        // The formulas need all sheets.
+        let ids = self.make_sheets(&mut edit, &book.sheets)?;
+        let styles: Vec<Arc<str>> = book.styles.iter().map(|style| style.to_json().into()).collect();
+        if styles.iter().any(|json| json.len() > STYLE_BYTES_MAX) {
+            return Err(EditError::TooLarge);
+        }
+        for (id, sheet) in ids.iter().zip(&book.sheets) {
+            self.import_lines(&mut edit, id, &sheet.lines, &styles)?;
+            self.import_groups(&mut edit, id, &sheet.groups)?;
+            self.import_styles(&mut edit, id, sheet, &styles)?;
+            self.put_merges(&mut edit, id, &sheet.merges)?;
+            not_taken.formulas += self.import_cells(&mut edit, id, &sheet.cells)?;
+            for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
+                let frozen = self.freeze_lines(id, axis, count)?;
+                edit.updates.extend(frozen.updates);
+                edit.changes.extend(frozen.changes);
+            }
+        }
+        not_taken.names = self.import_names(&mut edit, &book.names)?;
+        not_taken.notes = self.import_notes(&mut edit, &ids, &book.sheets)?;
+        for (id, sheet) in ids.iter().zip(&book.sheets) {
+            for chart in &sheet.charts {
+                not_taken.charts += refused(&mut edit, self.import_chart(id, chart))?;
+            }
+            for (area, rule) in &sheet.rules {
+                not_taken.rules += refused(&mut edit, self.add_rule(id, *area, rule))?;
+            }
+            for list in &sheet.lists {
+                not_taken.lists += refused(&mut edit, self.import_list(id, list))?;
+            }
+        }
+        Ok((edit, not_taken))
+    }
+
+    fn import_chart(&mut self, sheet: &str, chart: &BookChart) -> Result<Edit, EditError> {
+        let chart = ChartChange {
+            kind: Some(chart.kind),
+            title: Some(chart.title.clone()),
+            data: Some(chart.data),
+            layout: Some(chart.layout),
+            at: Some(chart.at),
+            size: Some(chart.size),
+        };
+        self.add_chart(sheet, chart)
+    }
+
+    fn import_list(&mut self, sheet: &str, list: &BookList) -> Result<Edit, EditError> {
+        // `set_choices` would look through all lists first.
+        if self.workbook.choices.len() >= CHOICES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let typed = match &list.source {
+            // With the comma, the first word cannot be taken for a formula.
+            Source::Words(words) => format!(",{}", words.join(",")),
+            Source::Cells(cells) => {
+                self.workbook.place(cells.trim_start_matches('='), sheet).ok_or(EditError::Name)?;
+                cells.clone()
+            }
+        };
+        self.set_choices(sheet, list.area, &typed, list.strict)
+    }
+
+    fn make_sheets(&mut self, edit: &mut Edit, sheets: &[BookSheet]) -> Result<Vec<SheetId>, EditError> {
+        let mut ids = Vec::with_capacity(sheets.len());
+        for sheet in sheets {
+            let name = sheet.name.replace(|c: char| c.is_control() || "[]*?:/\\!⟦⟧".contains(c), " ");
+            let name: String = name.trim().trim_matches('\'').chars().take(SHEET_NAME_CHARS_MAX).collect();
+            let first = self.workbook.sheets().first().map(|first| first.id().clone());
+            let (id, made) = match first.filter(|_| ids.is_empty()) {
+                Some(first) => {
+                    let renamed = self.rename_sheet(&first, &name).or_else(|error| match error {
+                        EditError::Name => Ok(Edit::default()),
+                        error => Err(error),
+                    })?;
+                    (first, renamed)
+                }
+                None => self.add_sheet(Some(&name)).or_else(|error| match error {
+                    EditError::Name => self.add_sheet(None),
+                    error => Err(error),
+                })?,
+            };
+            edit.updates.extend(made.updates);
+            edit.changes.extend(made.changes);
+            ids.push(id);
+        }
+        Ok(ids)
+    }
+
+    fn import_lines(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        lines: &[BookLines],
+        styles: &[Arc<str>],
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let (mut rows, mut cols, mut looks): (Entries, Entries, Entries) = Default::default();
+        for BookLines { range, size, hidden, style } in lines {
+            let style = style.and_then(|style| styles.get(style));
+            if let Some(json) = style.filter(|_| range.count == range.axis.lines()) {
+                looks.push((format!("{ALL}:{ALL}").into(), Any::String(json.clone())));
+                continue;
+            }
+            let attributes = if range.axis == Axis::Row { &mut rows } else { &mut cols };
+            if attributes.len() + looks.len() + range.count > 2 * SHEET_LINES_AT_ONCE_MAX {
+                return Err(EditError::TooLarge);
+            }
+            let lines = here.lines(range.axis);
+            for line in (range.at..range.at.saturating_add(range.count)).map_while(|at| lines.at(at)) {
+                let id = lines.id(line);
+                if let Some(size) = size.filter(|size| *size != range.axis.usual_size()) {
+                    attributes.push((format!("{id}/h").into(), Any::from(size)));
+                }
+                if *hidden {
+                    attributes.push((format!("{id}/x").into(), Any::Bool(true)));
+                }
+                if let Some(json) = style {
+                    let key =
+                        if range.axis == Axis::Row { format!("{id}:{ALL}") } else { format!("{ALL}:{id}") };
+                    looks.push((key.into(), Any::String(json.clone())));
+                }
+            }
+        }
+        self.insert_all(edit, sheet, key::ROW_ATTRIBUTES, rows)?;
+        self.insert_all(edit, sheet, key::COL_ATTRIBUTES, cols)?;
+        self.insert_all(edit, sheet, key::STYLES, looks)
+    }
+
+    fn import_groups(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        groups: &[(LineRange, bool)],
+    ) -> Result<(), EditError> {
+        for (axis, part) in [(Axis::Row, key::ROW_ATTRIBUTES), (Axis::Col, key::COL_ATTRIBUTES)] {
+            let here = self.sheet(sheet)?.lines(axis);
+            let entry = |(lines, collapsed): &(LineRange, bool)| {
+                let ends = (here.at(lines.at)?, here.at(lines.at + lines.count - 1)?);
+                Some((here.group_key(ends).into(), Any::Bool(*collapsed)))
+            };
+            let groups = groups.iter().filter(|(lines, _)| lines.axis == axis && lines.count > 0);
+            let entries = groups.filter_map(entry).collect();
+            self.insert_all(edit, sheet, part, entries)?;
+        }
+        Ok(())
+    }
+
+    fn import_styles(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        from: &BookSheet,
+        styles: &[Arc<str>],
+    ) -> Result<(), EditError> {
+        if from.styles.len() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let entry = |(at, style): &(super::Position, usize)| {
+            let key = here.key_at(at.row, at.col)?;
+            Some((shared_key(here, key), Any::String(styles.get(*style)?.clone())))
+        };
+        let entries = from.styles.iter().filter_map(entry).collect();
+        self.insert_all(edit, sheet, key::STYLES, entries)
+    }
+
+    /// Returns the number of formulas that cannot be stored.
+    fn import_cells(&mut self, edit: &mut Edit, sheet: &str, cells: &[BookCell]) -> Result<usize, EditError> {
+        if cells.len() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let (mut entries, mut refused) = (Entries::with_capacity(cells.len()), 0);
+        for BookCell { at, value, formula } in cells {
+            let stored = formula.as_deref().map(|formula| formula::store(formula, &self.workbook, sheet));
+            let content = match (stored, value) {
+                (Some(Ok(stored)), _) => Cell::Formula(stored.into()),
+                (Some(Err(_)), Typed::Nothing) => {
+                    refused += 1;
+                    // Without a value, the cell shows the formula itself.
+                    Cell::Text(formula.as_deref().unwrap_or_default().into())
+                }
+                (refusal, value) => {
+                    refused += usize::from(refusal.is_some());
+                    match value {
+                        Typed::Nothing => continue,
+                        Typed::Number(number, _) => Cell::Number(*number),
+                        Typed::Bool(value) => Cell::Bool(*value),
+                        Typed::Text(text) | Typed::Formula(text) => Cell::Text(text.as_str().into()),
+                    }
+                }
+            };
+            if matches!(&content, Cell::Text(text) if text.len() > CELL_TEXT_BYTES_MAX) {
+                return Err(EditError::TooLarge);
+            }
+            let key = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
+            entries.push((shared_key(here, key), content.to_shared()));
+        }
+        self.insert_all(edit, sheet, key::CELLS, entries)?;
+        Ok(refused)
+    }
+
+    /// Returns the number of names that cannot be used.
+    fn import_names(&mut self, edit: &mut Edit, names: &[(String, String)]) -> Result<usize, EditError> {
+        let stored = |(name, formula): &(String, String)| {
+            let formula = formula::absolute(formula).ok().filter(|_| is_usable_name(name))?;
+            // A name belongs to no sheet, so all its references name theirs.
+            Some((name.clone(), formula::store(&formula, &self.workbook, "").ok()?))
+        };
+        let usable: Vec<(String, String)> = names.iter().filter_map(stored).take(SHEET_NAMES_MAX).collect();
+        let (refused, map) = (names.len() - usable.len(), self.names.clone());
+        if !usable.is_empty() {
+            self.change(edit, |txn, _| {
+                for (name, formula) in usable {
+                    map.insert(txn, name, formula);
+                }
+            })?;
+        }
+        Ok(refused)
+    }
+
+    /// Returns the number of notes beyond the most that a document has.
+    fn import_notes(
+        &mut self,
+        edit: &mut Edit,
+        ids: &[SheetId],
+        sheets: &[BookSheet],
+    ) -> Result<usize, EditError> {
+        let mut entries = Entries::new();
+        for (id, sheet) in ids.iter().zip(sheets) {
+            let here = self.sheet(id)?;
+            for BookNote { at, author, text } in &sheet.notes {
+                let cell = shared_key(here, here.key_at(at.row, at.col).ok_or(EditError::Beyond)?);
+                let author = Person::new(author, None).name;
+                let key = notes::shared_key(id, &cell, &author);
+                entries.push((key.into(), Any::String(text.as_str().into())));
+            }
+        }
+        let refused = entries.len().saturating_sub(NOTES_MAX);
+        entries.truncate(NOTES_MAX);
+        let map = self.notes.clone();
+        for piece in pieces(entries) {
+            self.change(edit, |txn, _| {
+                for (key, value) in piece {
+                    map.insert(txn, key, value);
+                }
+            })?;
+        }
+        Ok(refused)
+    }
+
+    /// Inserts entries into a shared map of a sheet, in updates of about [`PIECE_BYTES`].
+    fn insert_all(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        part: &str,
+        entries: Entries,
+    ) -> Result<(), EditError> {
+        for piece in pieces(entries) {
+            self.change(edit, |txn, sheets| {
+                let Some(map) = read::part_of(txn, sheets, sheet, part) else { return };
+                for (key, value) in piece {
+                    map.insert(txn, key, value);
+                }
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// Adds a part to an edit. Returns 1 if the part was refused, and else 0.
+fn refused(edit: &mut Edit, part: Result<Edit, EditError>) -> Result<usize, EditError> {
+    match part {
+        Ok(part) => {
+            edit.updates.extend(part.updates);
+            edit.changes.extend(part.changes);
+            Ok(0)
+        }
+        Err(broken @ EditError::Broken(_)) => Err(broken),
+        Err(_) => Ok(1),
+    }
+}
+
+/// Splits entries into pieces of about [`PIECE_BYTES`].
+fn pieces(entries: Entries) -> impl Iterator<Item = Entries> {
+    let mut rest = entries.into_iter().peekable();
+    std::iter::from_fn(move || {
+        rest.peek()?;
+        let (mut piece, mut bytes) = (Entries::new(), 0);
+        while let Some((key, value)) = rest.next_if(|_| bytes < PIECE_BYTES) {
+            bytes += key.len() + ENTRY_BYTES + if let Any::String(text) = &value { text.len() } else { 0 };
+            piece.push((key, value));
+        }
+        Some(piece)
+    })
+}

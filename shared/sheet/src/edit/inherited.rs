@@ -1,0 +1,489 @@
+//! Number formats that formulas inherit from their cells, as in every spreadsheet. Hours minus hours are
+//! hours, a date plus seven is a date, and a date minus a date is a number of days.
+
+use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
+
+use foldhash::fast::FixedState;
+use parking_lot::Mutex;
+use shared::limits::SHEET_TAKEN_FORMATS_MAX;
+
+use crate::address::Reference;
+use crate::cell::Cell;
+use crate::format::{NumberFormat, NumberKind};
+use crate::formula::scan::{self, scan};
+use crate::formula::stored::{Piece, StoredPart, StoredReference, pieces};
+use crate::{Area, CellKey, Lines, Sheet, Workbook};
+
+/// Stands for the first reference of a formula, and the next characters for the others. They are private-use
+/// characters, which have no meaning in formulas.
+const FIRST_REFERENCE: u32 = 0xE000;
+/// Maximum number of references that are read.
+const REFERENCES_MAX: usize = 1000;
+/// Maximum number of cells in an area in which the first number is searched.
+const CELLS_MAX: usize = 100;
+/// Maximum number of cells that are read for all references of a shown formula. It may be read again for each
+/// typed letter.
+const CELLS_OF_FORMULA_MAX: usize = 3 * CELLS_MAX;
+/// Maximum nesting of brackets that is read.
+const DEPTH_MAX: usize = 20;
+
+/// Format of dates from functions such as `TODAY`. People from all countries see the same one, so it must
+/// have only one meaning.
+const DATE: &str = "yyyy-mm-dd";
+/// Maximum number of changed cells for which formulas are searched that take their formats.
+const CHANGED_MAX: usize = 100;
+
+/// A format and the kind of numbers for which it is. `None` means a plain number.
+type Look = Option<(NumberKind, String)>;
+
+/// Returns the format that a typed formula inherits from the cells to which it refers.
+pub(super) fn inherited(typed: &str, workbook: &Workbook, sheet: &Sheet) -> Option<String> {
+    let mut text = String::with_capacity(typed.len());
+    let mut looks: Vec<Look> = Vec::new();
+    for piece in scan(typed).ok()? {
+        match piece {
+            scan::Piece::Text(piece) => text.push_str(piece),
+            scan::Piece::Reference { sheet: name, target, .. } => {
+                let into = name.map_or(Some(sheet), |name| workbook.sheet_named(&name));
+                text.push(char::from_u32(FIRST_REFERENCE + looks.len() as u32)?);
+                looks.push(into.and_then(|into| look_of(into, &target)));
+            }
+        }
+        if looks.len() > REFERENCES_MAX {
+            return None;
+        }
+    }
+    let reader = Reader { looks: &looks };
+    reader.expression(text.strip_prefix('=')?, 0)?.map(|(_, format)| format)
+}
+
+/// Returns the format of the first number in an area.
+fn look_of(sheet: &Sheet, target: &Reference) -> Look {
+    let corner = |part: Option<crate::address::Part>, usual: usize| part.map_or(usual, |part| part.position);
+    let last = target.last.unwrap_or(target.first);
+    let (first_row, last_row) = (corner(target.first.row, 0), corner(last.row, usize::MAX - 1));
+    let (first_col, last_col) = (corner(target.first.col, 0), corner(last.col, usize::MAX - 1));
+    let rows = first_row.min(last_row)..=first_row.max(last_row);
+    let cols = first_col.min(last_col)..=first_col.max(last_col);
+    let cells = rows.flat_map(|row| cols.clone().take(CELLS_MAX).map(move |col| (row, col))).take(CELLS_MAX);
+    let keys = cells.filter_map(|(row, col)| sheet.key_at(row, col));
+    common(sheet, keys, |key| sheet.number_format(key).map(str::to_owned))
+}
+
+/// Returns the format of the first number among some cells.
+fn common(
+    sheet: &Sheet,
+    keys: impl Iterator<Item = CellKey>,
+    format: impl Fn(CellKey) -> Option<String>,
+) -> Look {
+    let numbers = keys.filter(|key| matches!(sheet.cell(*key), Some(Cell::Number(_) | Cell::Formula(_))));
+    let looks = numbers.map(|key| {
+        let format = format(key)?;
+        let number_kind = NumberFormat::parse(&format).number_kind();
+        // A computed number may be no fraction that the format has room for.
+        (!matches!(number_kind, NumberKind::General | NumberKind::Text | NumberKind::Fraction))
+            .then_some((number_kind, format))
+    });
+    let looks: Vec<Look> = looks.collect();
+    let is_number =
+        |look: &Look| look.as_ref().is_none_or(|(number_kind, _)| *number_kind == NumberKind::Number);
+    let first = looks.first()?;
+    let amount = looks.iter().find(|look| matches!(look, Some((NumberKind::Currency, _))));
+    amount.filter(|_| is_number(first)).unwrap_or(first).clone()
+}
+
+/// Formats that formulas without their own take from the cells to which they refer. They are not part of the
+/// document.
+#[derive(Debug, Default)]
+pub(crate) struct TakenFormats(Mutex<Known>);
+
+type Known = HashMap<CellKey, Taken, FixedState>;
+
+/// A format that a formula has taken.
+#[derive(Debug)]
+struct Taken {
+    look: Look,
+    /// An area that has all cells of this sheet to which the formula refers.
+    from: Option<Area>,
+}
+
+impl TakenFormats {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+}
+
+/// A copy finds them anew.
+impl Clone for TakenFormats {
+    fn clone(&self) -> TakenFormats {
+        TakenFormats::default()
+    }
+}
+
+impl Sheet {
+    /// Returns the number format in which a cell is shown: its own one, or that which its formula takes from
+    /// other cells of the sheet. So a sum shows amounts as soon as its cells have some.
+    pub fn shown_format(&self, key: CellKey) -> Option<Cow<'_, str>> {
+        if let Some(own) = self.number_format(key) {
+            return Some(Cow::Borrowed(own));
+        }
+        let is_formula = matches!(self.cell(key), Some(Cell::Formula(_)));
+        // In a larger sheet, formulas keep the formats that they got when they were typed.
+        if !is_formula || self.cells.len() > SHEET_TAKEN_FORMATS_MAX {
+            return None;
+        }
+        let mut known = self.taken_formats.0.lock();
+        self.take_formats(key, &mut known);
+        known.get(&key)?.look.as_ref().map(|(_, format)| Cow::Owned(format.clone()))
+    }
+
+    /// Updates the taken formats after some cells have changed. Returns true if formulas may look different
+    /// now. Their formats are found again when they are shown.
+    pub(crate) fn update_taken_formats(&mut self, changed: &[CellKey]) -> bool {
+        let mut known = std::mem::take(&mut self.taken_formats).0.into_inner();
+        if known.is_empty() {
+            return false;
+        }
+        if changed.len() > CHANGED_MAX || self.cells.len() > SHEET_TAKEN_FORMATS_MAX {
+            return true;
+        }
+        let places: Vec<(usize, usize)> = changed.iter().filter_map(|key| self.position(*key)).collect();
+        let mut before: Vec<(CellKey, Look)> = Vec::new();
+        known.retain(|key, taken| {
+            let is_changed = changed.contains(key);
+            let refers = taken.from.is_some_and(|area| places.iter().any(|at| area.contains(*at)));
+            if refers && !is_changed {
+                before.push((*key, taken.look.take()));
+            }
+            !refers && !is_changed
+        });
+        // If the formulas that refer to the changed cells keep their formats, then all others do so too.
+        let is_same = before.into_iter().all(|(key, look)| {
+            self.take_formats(key, &mut known);
+            known.get(&key).is_some_and(|taken| taken.look == look)
+        });
+        if is_same {
+            self.taken_formats = TakenFormats(Mutex::new(known));
+        }
+        !is_same
+    }
+
+    /// Finds the format of a formula, and before it those of the formulas to which it refers.
+    fn take_formats(&self, key: CellKey, known: &mut Known) {
+        let mut waiting = vec![key];
+        // Formulas whose references are known or waiting. So a circle ends.
+        let mut begun: HashSet<CellKey, FixedState> = HashSet::default();
+        while let Some(cell) = waiting.last().copied() {
+            let Some(Cell::Formula(stored)) = self.cell(cell).filter(|_| !known.contains_key(&cell)) else {
+                waiting.pop();
+                continue;
+            };
+            let (text, targets, from) = self.read_stored(stored);
+            if begun.insert(cell) {
+                let is_open = |cell: &&CellKey| {
+                    matches!(self.cell(**cell), Some(Cell::Formula(_)))
+                        && self.number_format(**cell).is_none()
+                        && !known.contains_key(*cell)
+                        && !begun.contains(*cell)
+                };
+                waiting.extend(targets.iter().flatten().filter(is_open).copied());
+                continue;
+            }
+            let format = |key: CellKey| match self.number_format(key) {
+                Some(own) => Some(own.to_owned()),
+                None => known.get(&key)?.look.as_ref().map(|(_, format)| format.clone()),
+            };
+            let looks: Vec<Look> =
+                targets.into_iter().map(|cells| common(self, cells.into_iter(), format)).collect();
+            let reader = Reader { looks: &looks };
+            let look = text.strip_prefix('=').and_then(|text| reader.expression(text, 0)).flatten();
+            known.insert(cell, Taken { look, from });
+            waiting.pop();
+        }
+    }
+
+    /// Returns a stored formula with characters for its references, the first cells of each reference, and an
+    /// area that has them all. Cells of other sheets count as plain numbers.
+    fn read_stored(&self, stored: &str) -> (String, Vec<Vec<CellKey>>, Option<Area>) {
+        let mut from: Option<Area> = None;
+        let mut text = String::with_capacity(stored.len());
+        let (mut targets, mut room) = (Vec::new(), CELLS_OF_FORMULA_MAX);
+        for piece in pieces(stored) {
+            match piece {
+                Piece::Text(piece) => text.push_str(piece),
+                Piece::Broken => text.push('!'),
+                Piece::Reference(reference) => {
+                    text.extend(char::from_u32(FIRST_REFERENCE + targets.len() as u32));
+                    let area = self.referred_area(&reference);
+                    from = from.zip(area).map(|(one, other)| one.and(&other)).or(from).or(area);
+                    let cells = area.into_iter().flat_map(Area::positions).take(CELLS_MAX.min(room));
+                    let cells: Vec<CellKey> = cells.filter_map(|at| self.key_at(at.row, at.col)).collect();
+                    room -= cells.len();
+                    targets.push(cells);
+                }
+            }
+            if targets.len() >= REFERENCES_MAX {
+                return (String::new(), Vec::new(), None);
+            }
+        }
+        (text, targets, from)
+    }
+
+    /// Returns the cells of a reference to this sheet.
+    fn referred_area(&self, reference: &StoredReference<'_>) -> Option<Area> {
+        if reference.sheet.is_some_and(|sheet| *sheet != **self.id()) {
+            return None;
+        }
+        let last = reference.last.unwrap_or(reference.first);
+        let span =
+            |lines: &Lines, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| match (one, other) {
+                (Some(one), Some(other)) => lines.span(lines.line(one.id)?, lines.line(other.id)?),
+                _ => Some((0, lines.len().checked_sub(1)?)),
+            };
+        let (first_row, last_row) = span(self.rows(), reference.first.row, last.row)?;
+        let (first_col, last_col) = span(self.cols(), reference.first.col, last.col)?;
+        Some(Area { first_row, first_col, last_row, last_col })
+    }
+}
+
+/// Parses a formula as far as necessary to find the format of its value.
+struct Reader<'a> {
+    looks: &'a [Look],
+}
+
+impl Reader<'_> {
+    /// Returns `None` if the value is no number, or if its format is unknown.
+    fn expression(&self, text: &str, depth: usize) -> Option<Look> {
+        if depth > DEPTH_MAX {
+            return None;
+        }
+        let mut rest = text.trim_start();
+        let mut look = self.operand(&mut rest, depth)?;
+        while let Some(operator) = rest.trim_start().chars().next() {
+            rest = rest.trim_start().strip_prefix(['+', '-', '*', '/'])?;
+            let right = self.operand(&mut rest, depth)?;
+            look = combined(look, operator, right);
+        }
+        Some(look)
+    }
+
+    /// Reads a number, a reference, a function or an expression in brackets from the start of the text.
+    fn operand(&self, rest: &mut &str, depth: usize) -> Option<Look> {
+        let text = rest.trim_start_matches([' ', '+', '-']);
+        let first = text.chars().next()?;
+        if let Some(look) =
+            (first as u32).checked_sub(FIRST_REFERENCE).and_then(|at| self.looks.get(at as usize))
+        {
+            *rest = &text[first.len_utf8()..];
+            return Some(look.clone());
+        }
+        let len = text
+            .find(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '.' | '_'))
+            .unwrap_or(text.len());
+        let (word, after) = text.split_at(len);
+        let Some(inside) = after.strip_prefix('(') else {
+            *rest = after.strip_prefix('%').unwrap_or(after);
+            // A number, or a name.
+            return (!word.is_empty()).then_some(None);
+        };
+        let arguments = arguments(inside)?;
+        let end = arguments.iter().map(|argument| argument.len() + 1).sum::<usize>();
+        *rest = inside.get(end..)?;
+        let argument = |at: usize| self.expression(arguments.get(at)?, depth + 1);
+        let moment = |format: &str| Some(Some((NumberKind::Moment, format.to_owned())));
+        match &word.to_ascii_uppercase()[..] {
+            "" | "MIN" | "MAX" | "AVERAGE" | "MEDIAN" | "ROUND" | "ROUNDUP" | "ROUNDDOWN" | "ABS"
+            | "LARGE" | "SMALL" | "IFERROR" | "INDEX" | "MINIFS" | "MAXIFS" | "AVERAGEIFS" => argument(0),
+            "SUM" | "SUMIFS" => argument(0).map(summed),
+            "SUBTOTAL" => argument(1).map(summed),
+            "SUMIF" => argument(arguments.len() - 1).map(summed),
+            "IF" => argument(1),
+            "TODAY" | "DATE" | "EDATE" | "EOMONTH" | "WORKDAY" | "DATEVALUE" => moment(DATE),
+            "NOW" => moment(&format!("{DATE} hh:mm")),
+            "TIME" | "TIMEVALUE" => moment("hh:mm"),
+            _ => Some(None),
+        }
+    }
+}
+
+/// Returns the arguments up to the closing bracket.
+fn arguments(text: &str) -> Option<Vec<&str>> {
+    let (mut depth, mut quoted, mut start) = (0, false, 0);
+    let mut arguments = Vec::new();
+    for (at, letter) in text.char_indices() {
+        match letter {
+            '"' => quoted = !quoted,
+            _ if quoted => {}
+            '(' | '{' => depth += 1,
+            ')' if depth == 0 => {
+                arguments.push(&text[start..at]);
+                return Some(arguments);
+            }
+            ')' | '}' => depth -= 1,
+            ',' if depth == 0 => {
+                arguments.push(&text[start..at]);
+                start = at + 1;
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+/// Returns the format of a sum. Dates cannot be added, but hours can, even beyond 24.
+fn summed(look: Look) -> Look {
+    match look {
+        Some((NumberKind::Moment, format)) => duration(&format, &format),
+        look => look,
+    }
+}
+
+fn combined(left: Look, operator: char, right: Look) -> Look {
+    use NumberKind::{Currency, Moment, Percent};
+    let dated = |format: &str| NumberFormat::parse(format).is_dated().0;
+    let adds = matches!(operator, '+' | '-');
+    match (left, right) {
+        (Some((Moment, one)), Some((Moment, other))) if adds => match (dated(&one), dated(&other)) {
+            (false, false) => duration(&one, &other),
+            (true, true) => None,
+            (true, false) => {
+                Some((Moment, format!("{one} hh:mm"))).filter(|_| !one.contains('h')).or(Some((Moment, one)))
+            }
+            (false, true) => Some((Moment, other)),
+        },
+        (Some((Moment, format)), None) if adds => Some((Moment, format)),
+        (None, Some((Moment, format))) if operator == '+' => Some((Moment, format)),
+        (Some((Moment, _)), other) | (other, Some((Moment, _))) => {
+            other.filter(|(number_kind, _)| *number_kind == Currency)
+        }
+        (Some((Currency, _)), Some((Currency, _))) if !adds => None,
+        (Some((Currency, format)), _) => Some((Currency, format)),
+        (_, Some((Currency, format))) if operator != '/' => Some((Currency, format)),
+        (Some((Percent, format)), Some((Percent, _))) if adds => Some((Percent, format)),
+        (Some((Percent, _)), other) | (other, Some((Percent, _))) => other,
+        (left, right) if adds => left.or(right),
+        _ => None,
+    }
+}
+
+/// Returns the format for hours and minutes that may exceed 24 hours, or `None` for dates.
+fn duration(one: &str, other: &str) -> Look {
+    let is_dated = |format: &str| NumberFormat::parse(format).is_dated().0;
+    let seconds = if one.contains('s') || other.contains('s') { ":ss" } else { "" };
+    (!is_dated(one) && !is_dated(other)).then(|| (NumberKind::Moment, format!("[h]:mm{seconds}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::borrow::Cow;
+
+    use crate::genesis::FIRST_SHEET;
+    use crate::{Area, Position, SheetDocument};
+
+    #[test]
+    fn a_sum_looks_like_its_cells_also_if_they_were_filled_later() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let mut type_into = |cells: &[(&str, &str)]| {
+            for (name, text) in cells {
+                document.type_into(FIRST_SHEET, Position::named(name).unwrap(), text).unwrap();
+            }
+            let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+            let format = |name| {
+                let Position { row, col } = Position::named(name).unwrap();
+                sheet.shown_format(sheet.key_at(row, col).unwrap()).map(std::borrow::Cow::into_owned)
+            };
+            ["A3", "A4", "A5", "B1"].map(format)
+        };
+        let sums =
+            [("A3", "=SUM(A1:A2)"), ("A4", "=A3*0.19"), ("A5", "=A3+A4"), ("B1", "=B2"), ("B2", "=B1")];
+        assert_eq!(type_into(&sums), [const { None }; 4]);
+        let amount = Some("$#,##0.00".to_owned());
+        let with_amount = type_into(&[("A1", "$5")]);
+        assert_eq!(with_amount, [amount.clone(), amount.clone(), amount, None]);
+    }
+
+    #[test]
+    fn formulas_keep_their_formats_when_a_number_changes() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let cells = [("A1", "$5"), ("A2", "7"), ("B1", "=A1"), ("B2", "=B1+A2"), ("B3", "=B2")];
+        let cells = cells.map(|(name, text)| (Position::named(name).unwrap(), text));
+        document.type_all(FIRST_SHEET, &cells).unwrap();
+        let plain = |style: &mut crate::Style| style.number_format = None;
+        let formulas = Area::between(Position::named("B1").unwrap(), Position::named("B3").unwrap());
+        document.restyle(FIRST_SHEET, formulas, plain).unwrap();
+        let known = |document: &SheetDocument, shown: bool| {
+            let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+            let format = |row| sheet.shown_format(sheet.key_at(row, 1).unwrap()).map(Cow::into_owned);
+            let formats = if shown { (0..3).filter_map(format).collect() } else { Vec::new() };
+            (sheet.taken_formats.0.lock().len(), formats)
+        };
+        let amounts = vec!["$#,##0.00".to_owned(); 3];
+        assert_eq!(known(&document, true).1, amounts);
+        document.type_into(FIRST_SHEET, Position { row: 1, col: 0 }, "8").unwrap();
+        assert_eq!(known(&document, false).0, 3, "nothing is searched again");
+        document.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "text").unwrap();
+        assert_eq!(known(&document, true).1, Vec::<String>::new());
+        document.undo().unwrap();
+        assert_eq!(known(&document, true).1, amounts);
+    }
+
+    #[test]
+    fn a_formula_looks_like_what_it_adds_up() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let column = [
+            "9:00",
+            "17:30",
+            "2026-02-14",
+            "2026-03-01",
+            "$5",
+            "$7.50",
+            "10%",
+            "20%",
+            "3",
+            "1,200.50",
+            "14.05.2026 9:00",
+            "1,149.99",
+            "$412.37",
+        ];
+        for (row, text) in column.iter().enumerate() {
+            document.type_into(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
+        }
+        for (formula, format) in [
+            ("=A2-A1", Some("[h]:mm")),
+            ("=SUM(A1:A2)", Some("[h]:mm")),
+            ("=MAX(A1:A2)", Some("h:mm")),
+            ("=A3+7", Some("yyyy-mm-dd")),
+            ("=7+A3", Some("yyyy-mm-dd")),
+            ("=A4-A3", None),
+            ("=A3+A1", Some("yyyy-mm-dd hh:mm")),
+            ("=A11-A1", Some("dd.mm.yyyy h:mm")),
+            ("=SUM(A5:A6)", Some("$#,##0.00")),
+            ("=A5*3", Some("$#,##0.00")),
+            ("=A5*A7", Some("$#,##0.00")),
+            ("=(A5+A6)/2", Some("$#,##0.00")),
+            ("=A5/A6", None),
+            ("=A2*A5", Some("$#,##0.00")),
+            ("=A7+A8", Some("0%")),
+            ("=A9*A7", None),
+            ("=SUMIF(A9:A9,\">1\",A5:A6)", Some("$#,##0.00")),
+            ("=IF(A9>1,A3,\"\")", Some("yyyy-mm-dd")),
+            ("=ROUND(A10*1.19,2)", None),
+            ("=A10+A9", Some("#,##0.00")),
+            ("=TODAY()", Some("yyyy-mm-dd")),
+            ("=TODAY()-A3", None),
+            ("=YEAR(A3)", None),
+            ("=COUNT(A5:A6)", None),
+            ("=A5&\"x\"", None),
+            ("=A5>A6", None),
+            ("=Sheet1!A5", Some("$#,##0.00")),
+            ("=SUM(A:A)", Some("[h]:mm")),
+            ("=SUM(A12:A13)", Some("$#,##0.00")),
+            ("=A13/SUM(A12:A13)", None),
+        ] {
+            let workbook = document.workbook();
+            let sheet = workbook.sheet(FIRST_SHEET).unwrap();
+            assert_eq!(super::inherited(formula, workbook, sheet).as_deref(), format, "{formula}");
+        }
+    }
+}

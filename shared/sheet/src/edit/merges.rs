@@ -1,0 +1,264 @@
+//! Merged cells.
+
+use std::collections::BTreeSet;
+
+use shared::limits::MERGED_CELLS_MAX;
+use yrs::Map;
+
+use super::cells::shared_key;
+use super::moving::Cut;
+use super::{Area, EditError, Position};
+use crate::{CellKey, Edit, Merges, Sheet, SheetDocument, key, read};
+
+impl SheetDocument {
+    /// Merges the cells of an area into one. It keeps the first content, and formulas follow it. The other
+    /// cells are emptied, because nobody would see what they add to a sum. See [`Sheet::lost_by_merging`].
+    pub fn merge(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        here.key_at(area.last_row, area.last_col).ok_or(EditError::Beyond)?;
+        if area.cells() > MERGED_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let first = Position { row: area.first_row, col: area.first_col };
+        let kept = filled(here, area).first().copied();
+        let mut edit = match kept.filter(|kept| *kept != first) {
+            Some(kept) => self.move_cells(sheet, first, &Cut::of(here, Area::cell(kept)))?,
+            None => self.begin(),
+        };
+        self.unmerge_within(&mut edit, sheet, area)?;
+        let here = self.sheet(sheet)?;
+        let others = filled(here, area).into_iter().filter(|at| *at != first);
+        let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
+        let others = others.collect();
+        self.put_cells(&mut edit, sheet, others)?;
+        self.put_merges(&mut edit, sheet, &[area])?;
+        Ok(edit)
+    }
+
+    /// Stores merged cells in the place of those that they touch. Their content stays as it is.
+    pub(super) fn put_merges(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        areas: &[Area],
+    ) -> Result<(), EditError> {
+        if areas.is_empty() {
+            return Ok(());
+        }
+        let new = Merges::new(areas.iter().copied());
+        self.unmerge_those(edit, sheet, |old| new.touching(old).next().is_some())?;
+        let here = self.sheet(sheet)?;
+        let corner = |row, col| Some(shared_key(here, here.key_at(row, col)?));
+        let corners =
+            |area: &Area| corner(area.first_row, area.first_col).zip(corner(area.last_row, area.last_col));
+        let corners: Vec<_> = areas.iter().filter_map(corners).collect();
+        Ok(self.change(edit, |txn, sheets| {
+            let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
+            // If two people merge areas with the same first cell at the same time, one of the merges remains.
+            for (one, other) in corners {
+                merges.insert(txn, &*one, format!("{one},{other}"));
+            }
+        })?)
+    }
+
+    /// Unmerges all merged cells that touch an area.
+    pub fn unmerge(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        self.unmerge_within(&mut edit, sheet, area)?;
+        Ok(edit)
+    }
+
+    /// Unmerges cells that would hide new content. Nobody would see what it adds to a sum. `filled` are the
+    /// cells that got content.
+    pub(super) fn uncover(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        filled: &[Position],
+    ) -> Result<(), EditError> {
+        let merged = self.sheet(sheet)?.placed_merges();
+        if merged.is_empty() {
+            return Ok(());
+        }
+        let hidden = filled.iter().map(|at| (*at, merged.shown(*at))).filter(|(at, shown)| at != shown);
+        let hiding: BTreeSet<Position> = hidden.map(|(_, shown)| shown).collect();
+        if hiding.is_empty() {
+            return Ok(());
+        }
+        let first = |merged: Area| Position { row: merged.first_row, col: merged.first_col };
+        self.unmerge_those(edit, sheet, |merged| hiding.contains(&first(merged)))
+    }
+
+    fn unmerge_within(&mut self, edit: &mut Edit, sheet: &str, area: Area) -> Result<(), EditError> {
+        self.unmerge_those(edit, sheet, |merged| merged.touches(&area))
+    }
+
+    pub(super) fn unmerge_those(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        is_one: impl Fn(Area) -> bool,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let those = here.merges.iter().filter(|(_, corners)| here.area_of(**corners).is_some_and(&is_one));
+        let ids: Vec<String> = those.map(|(id, _)| id.clone()).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        Ok(self.change(edit, |txn, sheets| {
+            let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
+            for id in ids {
+                merges.remove(txn, &id);
+            }
+        })?)
+    }
+}
+
+impl Sheet {
+    /// Returns the number of cells whose content is lost when an area is merged.
+    pub fn lost_by_merging(&self, area: Area) -> usize {
+        filled(self, area).len().saturating_sub(1)
+    }
+}
+
+/// Returns the merged cells that lie wholly in an area.
+pub(super) fn merges_in(sheet: &Sheet, area: Area) -> Vec<Area> {
+    sheet.merged().touching(area).filter(|merged| area.and(merged) == area).collect()
+}
+
+/// Returns the place of merged cells after a block around them has moved with its first cell.
+pub(super) fn carried(merged: Area, from: Position, to: Position) -> Area {
+    let at = |row: usize, col: usize| Position { row: to.row + row - from.row, col: to.col + col - from.col };
+    Area::between(at(merged.first_row, merged.first_col), at(merged.last_row, merged.last_col))
+}
+
+/// Returns the cells with content, row by row.
+pub(super) fn filled(sheet: &Sheet, area: Area) -> Vec<Position> {
+    let place = |key: CellKey| sheet.position(key).filter(|at| area.contains(*at));
+    let mut filled: Vec<Position> = if area.cells() <= sheet.cells.len() {
+        let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
+        area.positions().filter(is_filled).collect()
+    } else {
+        let places = sheet.cells().filter_map(|(key, _)| place(key));
+        places.map(|(row, col)| Position { row, col }).collect()
+    };
+    filled.sort_unstable();
+    filled
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::genesis::FIRST_SHEET;
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    #[test]
+    fn a_merged_cell_keeps_the_first_content_and_hides_nothing() {
+        let mut document = SheetDocument::new(1).unwrap();
+        let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
+        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        let area = Area::between(at("A1"), at("C2"));
+        assert_eq!(document.workbook().sheet(FIRST_SHEET).unwrap().lost_by_merging(area), 1);
+        document.merge(FIRST_SHEET, area).unwrap();
+        let typed = |document: &SheetDocument, name| {
+            let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+            let at = at(name);
+            document.workbook().typed(sheet, sheet.key_at(at.row, at.col).unwrap())
+        };
+        assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["5", "", "", "=A1+1"]);
+        document.undo().unwrap();
+        assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["", "5", "7", "=C1+1"]);
+        assert!(document.workbook().sheet(FIRST_SHEET).unwrap().merged().is_empty(), "one step");
+    }
+
+    #[test]
+    fn merged_cells_never_hide_what_is_pasted_and_are_not_torn_by_moved_rows() {
+        use crate::Axis;
+        let mut document = SheetDocument::new(1).unwrap();
+        document.merge(FIRST_SHEET, Area::between(at("A1"), at("A4"))).unwrap();
+        let merges =
+            |document: &SheetDocument| document.workbook().sheet(FIRST_SHEET).unwrap().merges().count();
+        for (from, to) in [(0, 6), (3, 6), (7, 2)] {
+            let moved = document.move_lines(FIRST_SHEET, Axis::Row, from, 1, to);
+            assert_eq!(moved, Err(EditError::Merged), "{from} {to}");
+        }
+        document.move_lines(FIRST_SHEET, Axis::Row, 1, 1, 3).unwrap();
+        document.paste_text(FIRST_SHEET, Area::cell(at("A1")), "1").unwrap();
+        assert_eq!(merges(&document), 1);
+        document.paste_text(FIRST_SHEET, Area::cell(at("A1")), "1\n2").unwrap();
+        assert_eq!(merges(&document), 0);
+        document.undo().unwrap();
+        assert_eq!(merges(&document), 1, "one step");
+    }
+
+    #[test]
+    fn cells_that_are_merged_while_another_sorts_or_types_hide_nothing() {
+        let area = |from, to| Area::between(at(from), at(to));
+        let seen = |document: &SheetDocument| {
+            document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()
+        };
+        let pass = |edit: Edit, to: &mut SheetDocument| {
+            let updates: Vec<&[u8]> = edit.updates.iter().map(|update| &update[..]).collect();
+            to.apply(&updates);
+        };
+        let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
+        let cells = [("A1", "1"), ("A3", "3"), ("A4", "4"), ("A5", "5")].map(|(name, text)| (at(name), text));
+        pass(ana.type_all(FIRST_SHEET, &cells).unwrap(), &mut ben);
+        let merged = ana.merge(FIRST_SHEET, area("A1", "A2")).unwrap();
+        let sorted = ben.arrange_rows(FIRST_SHEET, area("A1", "A5"), &[0, 2, 3, 4, 1]).unwrap();
+        pass(merged, &mut ben);
+        pass(sorted, &mut ana);
+        assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]), "they would hide 3, 4 and 5");
+
+        let merged = ana.merge(FIRST_SHEET, area("C1", "D1")).unwrap();
+        let typed = ben.type_into(FIRST_SHEET, at("D1"), "new").unwrap();
+        pass(merged, &mut ben);
+        pass(typed, &mut ana);
+        assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]));
+        pass(ben.clear(FIRST_SHEET, area("D1", "D1")).unwrap(), &mut ana);
+        assert_eq!((seen(&ana), seen(&ben)), (vec![area("C1", "D1")], vec![area("C1", "D1")]));
+    }
+
+    #[test]
+    fn a_merged_cell_that_lost_its_first_row_can_be_split() {
+        use crate::Axis;
+        let mut document = SheetDocument::new(1).unwrap();
+        document.merge(FIRST_SHEET, Area::between(at("A1"), at("B3"))).unwrap();
+        document.delete_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+        let merged = |document: &SheetDocument| {
+            document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()
+        };
+        assert_eq!(merged(&document), [Area::between(at("A1"), at("B2"))]);
+        document.unmerge(FIRST_SHEET, Area::cell(at("B1"))).unwrap();
+        assert_eq!(merged(&document), []);
+    }
+
+    #[test]
+    fn merged_cells_are_copied_and_moved_with_their_content() {
+        let area = |from, to| Area::between(at(from), at(to));
+        let merged = |document: &SheetDocument| document.workbook().sheets()[0].merges().collect::<Vec<_>>();
+        let mut document = SheetDocument::new(1).unwrap();
+        document.type_into(FIRST_SHEET, at("B2"), "Title").unwrap();
+        document.merge(FIRST_SHEET, area("B2", "C2")).unwrap();
+        let copied = document.copy(FIRST_SHEET, area("A1", "C2")).unwrap();
+        document.paste(FIRST_SHEET, area("B4", "D7"), &copied).unwrap();
+        assert_eq!(merged(&document), [area("B2", "C2"), area("C5", "D5"), area("C7", "D7")]);
+        document.undo().unwrap();
+        let cut = document.cut(FIRST_SHEET, area("B2", "C2")).unwrap();
+        document.paste(FIRST_SHEET, area("E9", "E9"), &cut).unwrap();
+        assert_eq!(merged(&document), [area("E9", "F9")]);
+        let whole_row = document.cut(FIRST_SHEET, area("A9", "XFD9")).unwrap();
+        document.paste(FIRST_SHEET, area("A3", "A3"), &whole_row).unwrap();
+        assert_eq!(merged(&document), [area("E3", "F3")]);
+    }
+
+    #[test]
+    fn a_whole_row_can_be_merged_but_not_a_whole_column() {
+        let merge =
+            |last| SheetDocument::new(1).unwrap().merge(FIRST_SHEET, Area::between(at("A1"), at(last)));
+        assert_eq!((merge("XFD1").err(), merge("A1048576").err()), (None, Some(EditError::TooLarge)));
+    }
+}

@@ -1,0 +1,338 @@
+//! Moves cells that were cut and pasted. All formulas that refer to them follow.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use shared::limits::{
+    CHOICES_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX,
+};
+use yrs::Map;
+
+use super::cells::shared_key;
+use super::clipboard::filled;
+use super::merges::{carried, merges_in};
+use super::{Area, EditError, Position};
+use crate::cell::Cell;
+use crate::choices::Source;
+use crate::formula::REF_ERROR;
+use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
+use crate::{CellKey, Edit, Line, Lines, Sheet, SheetDocument, SheetId, notes};
+
+/// Cut cells, given by the ids of their rows and columns. So they are found even if others move them
+/// meanwhile.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Cut {
+    pub(super) sheet: SheetId,
+    /// Ids of the rows. Of whole columns, only rows with content are listed, and the same applies to `cols`
+    /// of whole rows.
+    rows: Vec<Arc<str>>,
+    cols: Vec<Arc<str>>,
+    /// True for all rows if whole columns were cut, and true for all columns if whole rows were cut.
+    whole: (bool, bool),
+}
+
+/// The target of moved cells: new ids of rows and columns by their old ids.
+struct Moved<'a> {
+    from: &'a str,
+    to: &'a str,
+    rows: HashMap<Arc<str>, Arc<str>>,
+    cols: HashMap<Arc<str>, Arc<str>>,
+    /// See [`Cut`].
+    whole: (bool, bool),
+}
+
+/// Key and new content of a cell that is about to be written.
+type Arrival = (Arc<str>, Option<Cell>);
+
+impl Cut {
+    pub(super) fn of(sheet: &Sheet, area: Area) -> Cut {
+        let whole = (
+            area.first_row == 0 && area.last_row + 1 == SHEET_ROWS_MAX,
+            area.first_col == 0 && area.last_col + 1 == SHEET_COLS_MAX,
+        );
+        let area = filled(sheet, area);
+        Cut {
+            sheet: sheet.id().clone(),
+            rows: ids(sheet.rows(), area.first_row, area.last_row),
+            cols: ids(sheet.cols(), area.first_col, area.last_col),
+            whole,
+        }
+    }
+
+    /// Returns the cells that must be moved now. Whole columns and rows include all content of the source and
+    /// of the target.
+    fn reaching(&self, from: &Sheet, into: &Sheet) -> Cut {
+        let (used, replaced) = (from.used(), into.used());
+        let last = |one: usize, other: usize| one.max(other).max(1) - 1;
+        let mut cut = self.clone();
+        if cut.whole.0 {
+            cut.rows = ids(from.rows(), 0, last(used.0, replaced.0).max(cut.rows.len().max(1) - 1));
+        }
+        if cut.whole.1 {
+            cut.cols = ids(from.cols(), 0, last(used.1, replaced.1).max(cut.cols.len().max(1) - 1));
+        }
+        cut
+    }
+
+    /// Returns the area between the first and the last cell at their current positions.
+    pub(super) fn area(&self, sheet: &Sheet) -> Option<Area> {
+        let at = |row: &Arc<str>, col: &Arc<str>| {
+            let row = sheet.rows().position(sheet.rows().line(row)?)?;
+            let col = sheet.cols().position(sheet.cols().line(col)?)?;
+            Some(Position { row, col })
+        };
+        let (first, last) =
+            (at(self.rows.first()?, self.cols.first()?)?, at(self.rows.last()?, self.cols.last()?)?);
+        (self.sheet == *sheet.id()).then(|| Area::between(first, last))
+    }
+
+    /// Returns the merged cells among the cut ones, and their places when the first cell is at `to`. There
+    /// are none if lines were inserted or deleted between the cells meanwhile.
+    fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<Area>, Vec<Area>) {
+        let is_whole = |area: &Area| (area.rows(), area.cols()) == (self.rows.len(), self.cols.len());
+        let Some(area) = self.area(sheet).filter(is_whole) else { return Default::default() };
+        let from = Position { row: area.first_row, col: area.first_col };
+        merges_in(sheet, area).into_iter().map(|merged| (merged, carried(merged, from, to))).unzip()
+    }
+
+    /// Returns the keys of the cells, row by row.
+    fn keys(&self, sheet: &Sheet) -> Vec<CellKey> {
+        let line = |lines: &Lines, id: &Arc<str>| lines.line(id);
+        let rows: Vec<Line> = self.rows.iter().filter_map(|id| line(sheet.rows(), id)).collect();
+        let cols: Vec<Line> = self.cols.iter().filter_map(|id| line(sheet.cols(), id)).collect();
+        rows.iter().flat_map(|row| cols.iter().map(|col| CellKey { row: *row, col: *col })).collect()
+    }
+}
+
+fn ids(lines: &Lines, first: usize, last: usize) -> Vec<Arc<str>> {
+    (first..=last).filter_map(|at| Some(lines.id(lines.at(at)?).into())).collect()
+}
+
+impl SheetDocument {
+    /// Moves cut cells in one step of undo. The first one goes to position `to`. The cells at the target are
+    /// replaced, and references to them now refer to the moved cells.
+    pub(super) fn move_cells(&mut self, sheet: &str, to: Position, cut: &Cut) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        let (from, into) = (self.sheet(&cut.sheet)?, self.sheet(sheet)?);
+        if cut.whole.0 && to.row > 0 || cut.whole.1 && to.col > 0 {
+            // The end of a whole column would be beyond the sheet.
+            return Err(EditError::Beyond);
+        }
+        let cut = &cut.reaching(from, into);
+        let is_filtered =
+            |id: &Arc<str>| from.rows().line(id).is_some_and(|row| from.rows().is_filtered(row));
+        let target = to.row..(to.row + cut.rows.len()).min(into.rows().len());
+        if cut.rows.iter().any(is_filtered) || into.rows().unfiltered(target.clone()).count() < target.len() {
+            return Err(EditError::Filtered);
+        }
+        if cut.rows.len().saturating_mul(cut.cols.len()) > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let ids = |lines: &Lines, first: usize, cut: &[Arc<str>]| {
+            let id =
+                |(n, old): (usize, &Arc<str>)| Some((old.clone(), Arc::from(lines.id(lines.at(first + n)?))));
+            cut.iter().enumerate().map(id).collect::<Option<HashMap<_, _>>>().ok_or(EditError::Beyond)
+        };
+        let rows = ids(into.rows(), to.row, &cut.rows)?;
+        let cols = ids(into.cols(), to.col, &cut.cols)?;
+        let stays = |ids: &HashMap<Arc<str>, Arc<str>>| ids.iter().all(|(old, new)| old == new);
+        if from.id() == into.id() && stays(&rows) && stays(&cols) {
+            return Ok(edit);
+        }
+        let mut moved = Moved { from: &cut.sheet, to: sheet, rows, cols, whole: cut.whole };
+        if cut.whole != (false, false) {
+            let formulas =
+                self.workbook.sheets().iter().flat_map(Sheet::cells).filter_map(|(_, cell)| match cell {
+                    Cell::Formula(stored) => Some(&**stored),
+                    _ => None,
+                });
+            formulas
+                .chain(self.workbook.names.values().map(String::as_str))
+                .for_each(|stored| moved.reach(stored, from, into));
+        }
+
+        let keys = cut.keys(from);
+        let mut arrivals: Vec<Arrival> = Vec::with_capacity(keys.len());
+        let mut looks = Vec::with_capacity(keys.len());
+        let mut filled = Vec::new();
+        // Old and new keys of notes, with their texts.
+        let mut noted: Vec<(String, String, Arc<str>)> = Vec::new();
+        for (n, key) in keys.iter().enumerate() {
+            let at = Position { row: to.row + n / cut.cols.len(), col: to.col + n % cut.cols.len() };
+            let there = into.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
+            let cell = from.cell(*key).map(|cell| match cell {
+                Cell::Formula(stored) => {
+                    let moved = moved.formula(stored, Some(from.id()), Some(sheet));
+                    Cell::Formula(moved.map_or_else(|| stored.clone(), Into::into))
+                }
+                cell => cell.clone(),
+            });
+            filled.extend(cell.is_some().then_some(at));
+            for (author, text) in from.note(*key).into_iter().flatten() {
+                let old = notes::shared_key(from.id(), &shared_key(from, *key), author);
+                let new = notes::shared_key(sheet, &shared_key(into, there), author);
+                noted.push((old, new, text.clone()));
+            }
+            arrivals.push((shared_key(into, there), cell));
+            looks.push((at, from.style(*key).cloned()));
+        }
+        let taken: HashSet<Arc<str>> = arrivals.iter().map(|(key, _)| key.clone()).collect();
+        let is_taken = |key: &Arc<str>| from.id() == into.id() && taken.contains(key);
+        let left: Vec<CellKey> = keys.into_iter().filter(|key| !is_taken(&shared_key(from, *key))).collect();
+        let bare =
+            left.iter().filter_map(|key| from.position(*key)).map(|(row, col)| (Position { row, col }, None));
+        let bare = bare.collect();
+        let left: Vec<Arrival> = left.iter().map(|key| (shared_key(from, *key), None)).collect();
+        let follows = self.followers(&moved, &taken, &left);
+        let names = self.workbook.names.iter();
+        let names =
+            names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, None)?)));
+        let names: Vec<(String, String)> = names.collect();
+        let lists = self.workbook.choices.iter().filter_map(|(id, list)| {
+            let mut new = list.clone();
+            if let Some(cells) = moved.formula(&list.cells, None, None) {
+                new.cells = cells;
+            }
+            if let Source::Cells(stored) = &list.source
+                && let Some(stored) = moved.formula(stored, None, None)
+            {
+                new.source = Source::Cells(stored);
+            }
+            let json = new.to_json();
+            (new != *list && json.len() <= CHOICES_BYTES_MAX).then(|| (id.clone(), json))
+        });
+        let lists: Vec<(String, String)> = lists.collect();
+        let is_long = |(_, cell): &Arrival| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
+        if arrivals.iter().chain(follows.iter().flat_map(|(_, cells)| cells)).any(is_long) {
+            return Err(EditError::TooLarge);
+        }
+
+        let (merged, merges) = cut.merges(from, to);
+        self.history.lock().moved();
+        self.unmerge_those(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
+        self.put_cells(&mut edit, sheet, arrivals)?;
+        self.put_cells(&mut edit, &cut.sheet, left)?;
+        self.put_looks(&mut edit, &cut.sheet, bare)?;
+        self.put_looks(&mut edit, sheet, looks)?;
+        self.uncover(&mut edit, sheet, &filled)?;
+        self.put_merges(&mut edit, sheet, &merges)?;
+        for (id, cells) in follows {
+            self.put_cells(&mut edit, &id, cells)?;
+        }
+        if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
+            let (name_map, choices, notes) = (self.names.clone(), self.choices.clone(), self.notes.clone());
+            self.change(&mut edit, |txn, _| {
+                for (name, stored) in names {
+                    name_map.insert(txn, name, stored);
+                }
+                for (id, json) in lists {
+                    choices.insert(txn, id, json);
+                }
+                for (old, ..) in &noted {
+                    notes.remove(txn, old);
+                }
+                for (_, new, text) in noted {
+                    notes.insert(txn, new, text.to_string());
+                }
+            })?;
+        }
+        Ok(edit)
+    }
+
+    /// Returns the formulas in other cells that refer to moved cells, with their new references.
+    fn followers(
+        &self,
+        moved: &Moved<'_>,
+        taken: &HashSet<Arc<str>>,
+        left: &[Arrival],
+    ) -> Vec<(SheetId, Vec<Arrival>)> {
+        let left: HashSet<&Arc<str>> = left.iter().map(|(key, _)| key).collect();
+        let of_sheet = |sheet: &Sheet| {
+            let id = sheet.id();
+            let follows = sheet.cells().filter_map(|(key, cell)| {
+                let Cell::Formula(stored) = cell else { return None };
+                let formula = moved.formula(stored, Some(id), Some(id))?;
+                let key = shared_key(sheet, key);
+                let is_moved =
+                    **id == *moved.to && taken.contains(&key) || **id == *moved.from && left.contains(&key);
+                (!is_moved).then(|| (key, Some(Cell::Formula(formula.into()))))
+            });
+            let mut follows: Vec<Arrival> = follows.collect();
+            follows.sort_by(|one, other| one.0.cmp(&other.0));
+            (id.clone(), follows)
+        };
+        self.workbook.sheets().iter().map(of_sheet).filter(|(_, cells)| !cells.is_empty()).collect()
+    }
+}
+
+impl Moved<'_> {
+    /// Adds the empty rows and columns after the last cell to which a formula refers. They move with whole
+    /// columns and rows.
+    fn reach(&mut self, stored: &str, from: &Sheet, into: &Sheet) {
+        let end = |ids: &mut HashMap<Arc<str>, Arc<str>>,
+                   from: &Lines,
+                   into: &Lines,
+                   part: Option<StoredPart<'_>>| {
+            let Some(part) = part.filter(|part| !ids.contains_key(part.id)) else { return };
+            let there = |line: Line| Some(Arc::from(into.id(into.at(from.position(line)?)?)));
+            let there =
+                if self.from == self.to { Some(part.id.into()) } else { from.line(part.id).and_then(there) };
+            ids.extend(there.map(|there| (part.id.into(), there)));
+        };
+        for piece in pieces(stored) {
+            let Piece::Reference(reference) = piece else { continue };
+            for corner in [Some(reference.first), reference.last].into_iter().flatten() {
+                if self.whole.0 {
+                    end(&mut self.rows, from.rows(), into.rows(), corner.row);
+                }
+                if self.whole.1 {
+                    end(&mut self.cols, from.cols(), into.cols(), corner.col);
+                }
+            }
+        }
+    }
+
+    /// Returns a stored formula with its new references, or `None` if nothing changes. `home` and `new_home`
+    /// are its old and new sheet, or `None` for a name, which belongs to no sheet.
+    fn formula(&self, stored: &str, home: Option<&str>, new_home: Option<&str>) -> Option<String> {
+        let mut changed = false;
+        let mut out = String::with_capacity(stored.len() + 16);
+        for piece in pieces(stored) {
+            match piece {
+                Piece::Text(text) => out.push_str(text),
+                Piece::Broken => out.push_str(REF_ERROR),
+                Piece::Reference(reference) => {
+                    let sheet = reference.sheet.or(home);
+                    let followed = if sheet == Some(self.from) { self.reference(reference) } else { None };
+                    let sheet = if followed.is_some() { Some(self.to) } else { sheet };
+                    let written = followed.unwrap_or(reference);
+                    let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..written };
+                    changed |= written != reference;
+                    written.write(&mut out);
+                }
+            }
+        }
+        changed.then_some(out)
+    }
+
+    /// Returns the new reference if all cells of the old one move.
+    fn reference<'a>(&'a self, reference: StoredReference<'a>) -> Option<StoredReference<'a>> {
+        fn part<'a>(
+            ids: &'a HashMap<Arc<str>, Arc<str>>,
+            whole: bool,
+            part: Option<StoredPart<'a>>,
+        ) -> Option<Option<StoredPart<'a>>> {
+            let Some(part) = part else { return whole.then_some(None) };
+            Some(Some(StoredPart { id: ids.get(part.id)?, absolute: part.absolute }))
+        }
+        let corner = |corner: StoredCorner<'a>| {
+            let row = part(&self.rows, self.whole.0, corner.row)?;
+            Some(StoredCorner { row, col: part(&self.cols, self.whole.1, corner.col)? })
+        };
+        let last = match reference.last {
+            Some(last) => Some(corner(last)?),
+            None => None,
+        };
+        Some(StoredReference { sheet: reference.sheet, first: corner(reference.first)?, last })
+    }
+}

@@ -1,0 +1,52 @@
+//! Operations on names for formulas.
+
+use shared::limits::SHEET_NAMES_MAX;
+use yrs::Map;
+
+use super::{Area, EditError};
+use crate::formula::stored::with_sheet;
+use crate::names::is_usable_name;
+use crate::{Edit, SheetDocument, formula};
+
+impl SheetDocument {
+    /// Gives a name to a cell, an area or a `LAMBDA`, which are the only named formulas of the engine. The
+    /// name has the same meaning in every cell. An empty formula removes the name.
+    pub fn name_formula(&mut self, name: &str, formula: &str) -> Result<Edit, EditError> {
+        let first = self.workbook.sheets().first().ok_or(EditError::NoSheet)?.id().clone();
+        self.define_name(&first, name, formula)
+    }
+
+    /// Like [`name_formula`](Self::name_formula), but references without a sheet refer to this one.
+    pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<Edit, EditError> {
+        if formula.trim().is_empty() {
+            return self.put_name(name, None);
+        }
+        let formula = formula::absolute(formula)?;
+        let stored = formula::store(&formula, &self.workbook, sheet)?;
+        self.put_name(name, Some(with_sheet(&stored, sheet)))
+    }
+
+    /// Gives a name to cells.
+    pub fn name_cells(&mut self, sheet: &str, area: Area, name: &str) -> Result<Edit, EditError> {
+        let stored = formula::refer(self.sheet(sheet)?, area, true, true).ok_or(EditError::Beyond)?;
+        self.put_name(name, Some(format!("={stored}")))
+    }
+
+    fn put_name(&mut self, name: &str, stored: Option<String>) -> Result<Edit, EditError> {
+        let known = self.workbook.known_name(name).map(str::to_owned);
+        if known.is_none() && !is_usable_name(name) {
+            return Err(EditError::Name);
+        }
+        if known.is_none() && stored.is_some() && self.workbook.names.len() >= SHEET_NAMES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let name = known.unwrap_or_else(|| name.to_owned());
+        let mut edit = self.begin();
+        let names = self.names.clone();
+        self.change(&mut edit, |txn, _| match stored {
+            Some(stored) => drop(names.insert(txn, name, stored)),
+            None => drop(names.remove(txn, &name)),
+        })?;
+        Ok(edit)
+    }
+}

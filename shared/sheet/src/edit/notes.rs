@@ -1,0 +1,155 @@
+//! Operations on notes and on choices of cells.
+
+use rustidocs_document::people::person::Person;
+use shared::limits::{CHOICES_BYTES_MAX, CHOICES_MAX, NOTE_BYTES_MAX, NOTES_MAX};
+use yrs::Map;
+
+use super::cells::shared_key;
+use super::lines::base36;
+use super::{Area, EditError, Position};
+use crate::choices::{Choices, Source};
+use crate::{Edit, SheetDocument, formula, notes};
+
+impl SheetDocument {
+    /// Writes the part of a person in the note of a cell. An empty text removes it.
+    pub fn write_note(
+        &mut self,
+        sheet: &str,
+        at: Position,
+        author: &str,
+        text: &str,
+    ) -> Result<Edit, EditError> {
+        if text.len() > NOTE_BYTES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let cell = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
+        let author = Person::new(author, None).name;
+        let text = text.trim();
+        let before = here.note(cell).and_then(|note| note.get(&author)).map_or("", |text| &**text);
+        let (mut edit, key) = (Edit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
+        if before != text {
+            // More notes would not be shown.
+            if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {
+                return Err(EditError::TooLarge);
+            }
+            edit = self.begin();
+            let notes = self.notes.clone();
+            self.change(&mut edit, |txn, _| match text {
+                "" => drop(notes.remove(txn, &key)),
+                text => drop(notes.insert(txn, key, text)),
+            })?;
+        }
+        Ok(edit)
+    }
+
+    /// Deletes the notes of cells, whoever wrote them.
+    pub fn delete_notes(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        let keys = here.notes_in(area).into_iter().flat_map(|(at, note)| {
+            let cell = here.key_at(at.row, at.col).map(|cell| shared_key(here, cell)).unwrap_or_default();
+            note.keys().map(move |author| notes::shared_key(sheet, &cell, author)).collect::<Vec<_>>()
+        });
+        let keys: Vec<String> = keys.collect();
+        let mut edit = self.begin();
+        if !keys.is_empty() {
+            let notes = self.notes.clone();
+            self.change(&mut edit, |txn, _| {
+                for key in keys {
+                    notes.remove(txn, &key);
+                }
+            })?;
+        }
+        Ok(edit)
+    }
+
+    /// Lets people choose the content of cells from a list. `source` has the words, with commas between them,
+    /// or the cells with the words, such as `=A1:A9`. If it is empty, the cells take everything again.
+    pub fn set_choices(
+        &mut self,
+        sheet: &str,
+        area: Area,
+        source: &str,
+        strict: bool,
+    ) -> Result<Edit, EditError> {
+        let here = self.sheet(sheet)?;
+        let cells = formula::refer(here, area, true, false).ok_or(EditError::Beyond)?;
+        let source = match source.trim().strip_prefix('=') {
+            Some(_) => {
+                let stored = formula::store(source.trim(), &self.workbook, sheet)?;
+                Source::Cells(formula::stored::with_sheet(&stored, sheet))
+            }
+            None => Source::words(source),
+        };
+        let is_none = source == Source::Words(Vec::new());
+        // Lists of cells that all get another one are gone. Others stay for the rest of their cells.
+        let known: Vec<(String, Area)> = self
+            .workbook
+            .choices
+            .iter()
+            .filter_map(|(id, known)| {
+                let (other, place) = formula::referred(&known.cells, &self.workbook)?;
+                (**other.id() == *sheet && area.touches(&place)).then(|| (id.clone(), place))
+            })
+            .collect();
+        let is_inside = |place: &Area| {
+            area.contains((place.first_row, place.first_col))
+                && area.contains((place.last_row, place.last_col))
+        };
+        let is_needed = !is_none || known.iter().any(|(_, place)| !is_inside(place));
+        let order = self.workbook.choices.values().map(|known| known.order).max().unwrap_or(0);
+        let json = Choices { cells, source, strict, order: order.saturating_add(1) }.to_json();
+        if json.len() > CHOICES_BYTES_MAX || is_needed && self.workbook.choices.len() >= CHOICES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
+        let id = format!("{}-{}", base36(client), base36(u64::from(clock)));
+        let (mut edit, choices) = (self.begin(), self.choices.clone());
+        self.change(&mut edit, |txn, _| {
+            for (id, _) in known.iter().filter(|(_, place)| is_inside(place)) {
+                choices.remove(txn, id);
+            }
+            if is_needed {
+                choices.insert(txn, id, json);
+            }
+        })?;
+        Ok(edit)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Axis;
+    use crate::genesis::FIRST_SHEET;
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    fn note(document: &SheetDocument, name: &str) -> String {
+        let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
+        let cell = sheet.key_at(at(name).row, at(name).col).unwrap();
+        sheet.note(cell).map(notes::words).unwrap_or_default()
+    }
+
+    #[test]
+    fn two_people_write_one_note_at_once_and_it_moves_with_its_row() {
+        let (mut ana, mut ben) = (SheetDocument::new(7).unwrap(), SheetDocument::new(8).unwrap());
+        let told = ana.write_note(FIRST_SHEET, at("B2"), "Ana", "Who pays?").unwrap();
+        let answered = ben.write_note(FIRST_SHEET, at("B2"), "Ben", " Me ").unwrap();
+        ben.apply(&[&told.updates[0]]);
+        ana.apply(&[&answered.updates[0]]);
+        ana.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+        assert_eq!([note(&ana, "B3"), note(&ana, "B2")], ["Ana: Who pays?\nBen: Me", ""]);
+        assert_eq!(note(&ben, "B2"), "Ana: Who pays?\nBen: Me");
+        ben.undo().unwrap();
+        assert_eq!(note(&ben, "B2"), "Ana: Who pays?");
+        ana.delete_notes(FIRST_SHEET, Area::between(at("A1"), at("C9"))).unwrap();
+        assert_eq!(note(&ana, "B3"), "");
+        ana.undo().unwrap();
+        assert_eq!(note(&ana, "B3"), "Ana: Who pays?\nBen: Me");
+        let long = "x".repeat(NOTE_BYTES_MAX + 1);
+        assert_eq!(ana.write_note(FIRST_SHEET, at("B3"), "Ana", &long), Err(EditError::TooLarge));
+    }
+}

@@ -1,0 +1,151 @@
+//! Replaces a text in many cells.
+
+use shared::limits::{CELL_TEXT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
+
+use super::cells::as_share;
+use super::{EditError, Position};
+use crate::cell::{Cell, keeps_text};
+use crate::entry::Typed;
+use crate::search::{Matcher, Replacement};
+use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, Workbook, formula};
+
+impl SheetDocument {
+    /// Replaces a text in the content of cells, as if the person typed each of them again. The cells are read
+    /// now, so what others wrote meanwhile stays. If one cell cannot be changed, none is. Of many cells,
+    /// those that the person does not see [stay](Workbook::left_out) as they are.
+    pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<Edit, EditError> {
+        let Replacement { query, only, cells_max, .. } = replacement;
+        let matcher = query.matcher();
+        self.sheet(sheet)?;
+        let is_searched = |other: &&Sheet| **other.id() == *sheet || query.all_sheets && only.is_none();
+        let mut changed: Vec<(SheetId, Vec<(Position, Typed)>)> = Vec::new();
+        let (mut cells, mut bytes) = (0, 0);
+        for here in self.workbook.sheets().iter().filter(is_searched) {
+            let keys: Vec<CellKey> = match only {
+                Some(at) => here.key_at(at.row, at.col).into_iter().collect(),
+                None => here.cells().map(|(key, _)| key).filter(|key| here.is_seen(*key)).collect(),
+            };
+            let mut typed = Vec::new();
+            for key in keys {
+                let Some((row, col)) = here.position(key) else { continue };
+                let Some(text) = self.workbook.replaced(here, key, &matcher, replacement) else { continue };
+                (cells, bytes) = (cells + 1, bytes + text.len());
+                let is_long = text.len() > CELL_TEXT_BYTES_MAX || bytes > LONG_MESSAGE_BYTES_MAX / 2;
+                if is_long || cells > *cells_max {
+                    return Err(EditError::TooLarge);
+                }
+                let parsed = self.read_again(here, key, text);
+                if let Typed::Formula(text) = &parsed {
+                    formula::store(text, &self.workbook, here.id())?;
+                }
+                typed.push((Position { row, col }, parsed));
+            }
+            typed.sort_by_key(|(at, _)| *at);
+            changed.push((here.id().clone(), typed));
+        }
+        let mut edit = self.begin();
+        for (id, typed) in changed.into_iter().filter(|(_, typed)| !typed.is_empty()) {
+            self.enter(&mut edit, &id, typed)?;
+        }
+        Ok(edit)
+    }
+
+    /// Reads a text by itself. Other cells must not change its meaning.
+    fn read_again(&self, here: &Sheet, key: CellKey, text: String) -> Typed {
+        let format = here.number_format(key);
+        if !text.is_empty() && keeps_text(format) {
+            return Typed::Text(text);
+        }
+        as_share(format, Typed::parse(&text, self.workbook.input_context()))
+    }
+}
+
+impl Workbook {
+    /// Returns the number of cells that a replacement leaves out because the person does not see them.
+    pub fn left_out(&self, sheet: &str, replacement: &Replacement) -> usize {
+        let matcher = replacement.query.matcher();
+        let is_searched = |other: &&Sheet| **other.id() == *sheet || replacement.query.all_sheets;
+        let sheets = self.sheets().iter().filter(|_| replacement.only.is_none()).filter(is_searched);
+        let hidden = sheets.flat_map(|here| {
+            let hidden = here.cells().map(|(key, _)| key).filter(move |key| !here.is_seen(*key));
+            hidden.filter(move |key| here.position(*key).is_some()).map(move |key| (here, key))
+        });
+        hidden.filter(|(here, key)| self.replaced(here, *key, &matcher, replacement).is_some()).count()
+    }
+
+    /// The new text of a cell, as it is typed. `None` if nothing is replaced.
+    fn replaced(
+        &self,
+        here: &Sheet,
+        key: CellKey,
+        matcher: &Matcher<'_>,
+        replacement: &Replacement,
+    ) -> Option<String> {
+        match here.cell(key)? {
+            Cell::Formula(_) if !replacement.query.formulas => None,
+            Cell::Text(text) => {
+                let new = matcher.replace(text, &replacement.with)?;
+                // A text such as `2024` is typed with an apostrophe, and stays a text.
+                let is_marked = self.typed(here, key).len() > text.len();
+                Some(if is_marked { format!("'{new}") } else { new })
+            }
+            _ => matcher.replace(&self.typed(here, key), &replacement.with),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::genesis::FIRST_SHEET;
+    use crate::search::Query;
+
+    fn at(name: &str) -> Position {
+        Position::named(name).unwrap()
+    }
+
+    fn replacement(text: &str, with: &str, formulas: bool) -> Replacement {
+        let query = Query { text: text.into(), formulas, all_sheets: true, ..Query::default() };
+        Replacement { query, with: with.into(), only: None, cells_max: 10 }
+    }
+
+    fn typed(document: &SheetDocument, sheet: &str, names: &[&str]) -> Vec<String> {
+        let sheet = document.workbook().sheet(sheet).unwrap();
+        let typed =
+            |name: &&str| document.workbook().typed(sheet, sheet.key_at(at(name).row, at(name).col).unwrap());
+        names.iter().map(typed).collect()
+    }
+
+    #[test]
+    fn all_sheets_change_in_one_step_that_one_undo_takes_back() {
+        let mut document = SheetDocument::new(7).unwrap();
+        let (second, _) = document.add_sheet(None).unwrap();
+        let cells = [("A1", "2024"), ("A2", "'2024"), ("A3", "in 2024"), ("A4", "=A1+2024")];
+        document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+        document.type_into(&second, at("B2"), "2024").unwrap();
+        let names = ["A1", "A2", "A3", "A4"];
+        document.replace(FIRST_SHEET, &replacement("2024", "2025", false)).unwrap();
+        assert_eq!(typed(&document, FIRST_SHEET, &names), ["2025", "'2025", "in 2025", "=A1+2024"]);
+        assert_eq!(typed(&document, &second, &["B2"]), ["2025"]);
+        document.undo().unwrap();
+        assert_eq!(typed(&document, FIRST_SHEET, &names), ["2024", "'2024", "in 2024", "=A1+2024"]);
+        assert_eq!(typed(&document, &second, &["B2"]), ["2024"]);
+        document.replace(FIRST_SHEET, &replacement("a1", "A3", true)).unwrap();
+        assert_eq!(typed(&document, FIRST_SHEET, &["A4"]), ["=A3+2024"]);
+    }
+
+    #[test]
+    fn if_one_formula_breaks_nothing_is_replaced() {
+        let mut document = SheetDocument::new(7).unwrap();
+        document.type_all(FIRST_SHEET, &[(at("A1"), "a)"), (at("A2"), "=SUM(B1)")]).unwrap();
+        let refused = document.replace(FIRST_SHEET, &replacement(")", "))", true));
+        assert!(matches!(refused, Err(EditError::Formula(_))), "{refused:?}");
+        assert_eq!(typed(&document, FIRST_SHEET, &["A1", "A2"]), ["a)", "=SUM(B1)"]);
+        let many = Replacement { cells_max: 1, ..replacement("a", "b", true) };
+        document.type_into(FIRST_SHEET, at("A3"), "a").unwrap();
+        assert_eq!(document.replace(FIRST_SHEET, &many), Err(EditError::TooLarge));
+        let one = Replacement { only: Some(at("A3")), ..many };
+        document.replace(FIRST_SHEET, &one).unwrap();
+        assert_eq!(typed(&document, FIRST_SHEET, &["A1", "A3"]), ["a)", "b"]);
+    }
+}

@@ -1,0 +1,93 @@
+//! Operations on sheets.
+
+use shared::limits::{SHEET_NAME_CHARS_MAX, SHEETS_MAX};
+use yrs::{Any, Map};
+
+use super::EditError;
+use super::lines::base36;
+use crate::genesis::make_sheet;
+use crate::{Edit, SHEETS, SheetDocument, SheetId, key, read};
+
+impl SheetDocument {
+    /// Adds a sheet after the others, and returns its id. Without a name, it gets a free one.
+    pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, Edit), EditError> {
+        if self.workbook.sheets().len() >= SHEETS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let name = match name {
+            Some(name) => self.usable_name(name, None)?,
+            None => self.free_name(),
+        };
+        let order = self.workbook.sheets().last().map_or(0.0, |last| last.order + 1.0);
+        let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
+        let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
+        let mut edit = self.begin();
+        self.change(&mut edit, |txn, sheets| make_sheet(txn, sheets, &id, &name, order))?;
+        self.history.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
+        Ok((id, edit))
+    }
+
+    /// Renames a sheet. Formulas follow.
+    pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<Edit, EditError> {
+        self.sheet(sheet)?;
+        let name = self.usable_name(name, Some(sheet))?;
+        self.set_sheet(sheet, key::NAME, Any::from(name))
+    }
+
+    /// Moves a sheet to a position among the others, from 0.
+    pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<Edit, EditError> {
+        self.sheet(sheet)?;
+        let others: Vec<f64> = self
+            .workbook
+            .sheets()
+            .iter()
+            .filter(|other| **other.id() != *sheet)
+            .map(|other| other.order)
+            .collect();
+        let before = to.checked_sub(1).and_then(|at| others.get(at.min(others.len().saturating_sub(1))));
+        let order = match (before, others.get(to)) {
+            (Some(before), Some(after)) => (before + after) / 2.0,
+            (None, Some(after)) => after - 1.0,
+            (Some(before), None) => before + 1.0,
+            (None, None) => 0.0,
+        };
+        self.set_sheet(sheet, key::ORDER, Any::from(order))
+    }
+
+    /// Deletes a sheet. Formulas that refer to it show `#REF!`. Undo restores it.
+    pub fn delete_sheet(&mut self, sheet: &str) -> Result<Edit, EditError> {
+        self.sheet(sheet)?;
+        if self.workbook.sheets().len() == 1 {
+            return Err(EditError::Last);
+        }
+        self.set_sheet(sheet, key::DELETED, Any::Bool(true))
+    }
+
+    fn set_sheet(&mut self, sheet: &str, name: &str, value: Any) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        self.change(&mut edit, |txn, sheets| {
+            if let Some(map) = read::part(txn, sheets, sheet) {
+                map.insert(txn, name, value);
+            }
+        })?;
+        Ok(edit)
+    }
+
+    fn usable_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
+        let name = name.trim();
+        let taken = self.workbook.sheet_named(name).is_some_and(|other| Some(&**other.id()) != own);
+        let usable = !name.is_empty()
+            && !taken
+            && name.chars().count() <= SHEET_NAME_CHARS_MAX
+            && !name.chars().any(|c| c.is_control() || "[]*?:/\\!⟦⟧".contains(c))
+            && !name.starts_with('\'')
+            && !name.ends_with('\'');
+        if usable { Ok(name.to_owned()) } else { Err(EditError::Name) }
+    }
+
+    fn free_name(&self) -> String {
+        let first = self.workbook.sheets().len() + 1;
+        let mut names = (first..).map(|number| format!("Sheet{number}"));
+        names.find(|name| self.workbook.sheet_named(name).is_none()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,172 @@
+//! Undo and redo. They take back one action, and never what others did:
+//!
+//! - A cell, a style or another entry that somebody has written since stays as it is.
+//! - A new row, column or sheet stays if somebody has written into it.
+//! - A sort or a move is taken back as a whole or not at all. It stays if somebody has written one of its
+//!   entries, or has sorted or moved lines of the same sheet and axis.
+//!
+//! The person is told if something stays ([`Edit::is_partial`]).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rustidocs_document::guard::Broken;
+use rustidocs_document::undo::{Direction, Undo};
+use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
+
+use super::lines::order;
+use super::{Axis, EditError};
+use crate::history::{Reordering, Step};
+use crate::{CellKey, Edit, Line, Sheet, SheetDocument, key, read};
+
+impl SheetDocument {
+    /// Undoes the last of the author's own edits.
+    pub fn undo(&mut self) -> Result<Edit, Broken> {
+        self.go(Direction::Undo)
+    }
+
+    /// Redoes the last undone edit.
+    pub fn redo(&mut self) -> Result<Edit, Broken> {
+        self.go(Direction::Redo)
+    }
+
+    /// Changes the order in the shared array of lines, so that it can be undone. `sorted` has the ids of the
+    /// first and last column, if rows are sorted. The caller ends the edit with [`Self::mark_moving`].
+    pub(super) fn reorder(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        axis: Axis,
+        sorted: Option<[String; 2]>,
+        change: impl FnOnce(&mut TransactionMut<'_>, &ArrayRef),
+    ) -> Result<(), EditError> {
+        let Some(array) = self.document.read(|txn| order(txn, &self.sheets, sheet, axis))? else {
+            return Ok(());
+        };
+        self.mark_moving(edit, sheet, true)?;
+        let mut undo = Undo::new(&self.document, &array, None);
+        self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
+        if let Some(step) = undo.next(Direction::Undo) {
+            self.history.lock().reordered(Reordering { sheet: sheet.into(), axis, sorted, step });
+        }
+        Ok(())
+    }
+
+    /// Marks the beginning or the end of a new order. Between them, ranges have wrong ends and lines may have
+    /// two entries. Others must not take that for a conflict.
+    pub(super) fn mark_moving(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        is_moving: bool,
+    ) -> Result<(), Broken> {
+        self.without_history(|document| {
+            document.change(edit, |txn, sheets| {
+                if let Some(sheet) = read::part(txn, sheets, sheet) {
+                    sheet.insert(txn, key::MOVING, is_moving);
+                }
+            })
+        })
+    }
+
+    fn go(&mut self, direction: Direction) -> Result<Edit, Broken> {
+        let Some((mut step, is_whole)) = self.history.lock().pop(direction) else {
+            return Ok(Edit::default());
+        };
+        let len = step.len();
+        self.spare_used(&mut step, direction);
+        let mut edit = Edit { is_partial: !is_whole || step.len() < len, ..Edit::default() };
+        let is_gone = |left: &Reordering| self.workbook.sheet(&left.sheet).is_none();
+        edit.is_partial |= step.reordering.as_ref().is_some_and(is_gone);
+        if step.moves && edit.is_partial {
+            return Ok(edit);
+        }
+        self.without_history(|document| match step.reordering.take() {
+            Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
+            None => document.swap_entries(&mut edit, &mut step),
+        })?;
+        self.history.lock().went(direction, step);
+        Ok(edit)
+    }
+
+    /// Keeps a step from deleting the last sheet, and new sheets and lines with content. The author's own
+    /// later steps are undone by now, so that content is not theirs.
+    fn spare_used(&self, step: &mut Step, direction: Direction) {
+        let removes_new = step.adds && direction == Direction::Undo;
+        for (path, writes) in &mut step.writes {
+            let Some(sheet) = path.get(1).and_then(|id| self.workbook.sheet(id)) else { continue };
+            match path.get(2) {
+                None if self.workbook.sheets().len() == 1 || removes_new && !is_blank(sheet) => {
+                    writes.retain(|write| *write.key != *key::DELETED || write.value.is_none());
+                }
+                Some(part) if removes_new => {
+                    let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
+                    let used = used_lines(sheet, axis);
+                    let line = |key: &str| sheet.lines(axis).line(key.rsplit_once('/')?.0);
+                    writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Carries out a step with a new order, and makes it the way back.
+    fn restore_order(&mut self, edit: &mut Edit, step: &mut Step, left: Reordering) -> Result<(), Broken> {
+        let Reordering { sheet, axis, sorted, step: back } = left;
+        let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
+        let (Some(array), Some(here)) = (array, self.workbook.sheet(&sheet)) else { return Ok(()) };
+        let (before, attached) = (here.lines(axis).order().clone(), self.attached(here));
+        self.mark_moving(edit, &sheet, true)?;
+        let mut undo = Undo::new(&self.document, &array, Some(back));
+        let update = undo.go(Direction::Undo, &mut self.document)?;
+        let back = undo.next(Direction::Redo);
+        drop(undo);
+        edit.updates.extend(update);
+        self.swap_entries(edit, step)?;
+        // Only sorting keeps ranges in their places. Otherwise they follow their lines.
+        if let Some(cols) = &sorted
+            && let Err(EditError::Broken(broken)) = self.keep_ranges(edit, &sheet, &before, &attached, cols)
+        {
+            return Err(broken);
+        }
+        self.mark_moving(edit, &sheet, false)?;
+        step.reordering = back.map(|step| Reordering { sheet, axis, sorted, step });
+        Ok(())
+    }
+
+    /// Exchanges the values of a step with those of the document.
+    fn swap_entries(&mut self, edit: &mut Edit, step: &mut Step) -> Result<(), Broken> {
+        self.change(edit, |txn, _| {
+            for (path, writes) in &mut step.writes {
+                let Some(map) = map_at(txn, path) else { continue };
+                for write in writes {
+                    let replaced = match write.value.take() {
+                        None => map.remove(txn, &write.key),
+                        Some(value) => {
+                            let replaced = map.get(txn, &write.key);
+                            map.insert(txn, write.key.clone(), value);
+                            replaced
+                        }
+                    };
+                    write.value = if let Some(Out::Any(value)) = replaced { Some(value) } else { None };
+                }
+            }
+        })
+    }
+}
+
+fn map_at(txn: &impl ReadTxn, path: &[Arc<str>]) -> Option<yrs::MapRef> {
+    let (root, keys) = path.split_first()?;
+    keys.iter().try_fold(txn.get_map(root.clone())?, |map, key| read::part(txn, &map, key))
+}
+
+fn is_blank(sheet: &Sheet) -> bool {
+    sheet.touched() == (0, 0) && sheet.charts().next().is_none() && sheet.rules().is_empty()
+}
+
+/// Returns the lines in which people see content or notes.
+fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<Line> {
+    let cells = sheet.cells.keys().chain(sheet.notes.keys().copied());
+    let line = |key: CellKey| if axis == Axis::Row { key.row } else { key.col };
+    cells.filter(|key| sheet.position(*key).is_some()).map(line).collect()
+}

@@ -1,0 +1,71 @@
+//! Dates and times as numbers: days since 1899-12-30, as in every spreadsheet.
+
+use chrono::{Datelike, NaiveDate};
+
+use super::decimal::EXACT_INTEGERS;
+
+/// Number of milliseconds in a day.
+pub(crate) const DAY: i64 = 86_400_000;
+
+/// Number of days from the first day of year 1 to 1899-12-30, including both.
+const EPOCH: i64 = 693_594;
+/// First year that is read as a date. Earlier dates mostly belong to another calendar.
+const FIRST_YEAR: i32 = 1583;
+/// Last year in spreadsheets.
+const LAST_YEAR: i32 = 9999;
+
+/// A moment, exact to the millisecond. Rounding errors of added times are smaller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Moment {
+    /// Milliseconds since 1899-12-30.
+    pub(crate) milliseconds: i64,
+}
+
+impl Moment {
+    /// Returns the moment of a number, or `None` if it is too large to be exact to the millisecond.
+    pub(crate) fn of(number: f64) -> Option<Moment> {
+        let milliseconds = (number * DAY as f64).round();
+        (milliseconds.abs() < EXACT_INTEGERS).then_some(Moment { milliseconds: milliseconds as i64 })
+    }
+
+    /// Returns the number of the moment.
+    pub(crate) fn number(self) -> f64 {
+        // Both numbers are exact, so the division rounds only once. Typed and computed times therefore give
+        // the same number.
+        self.milliseconds as f64 / DAY as f64
+    }
+
+    /// Returns its date, or `None` if it is not between [`FIRST_YEAR`] and [`LAST_YEAR`].
+    pub(crate) fn date(self) -> Option<NaiveDate> {
+        let days = self.milliseconds.div_euclid(DAY) + EPOCH;
+        let date = NaiveDate::from_num_days_from_ce_opt(i32::try_from(days).ok()?)?;
+        (FIRST_YEAR..=LAST_YEAR).contains(&date.year()).then_some(date)
+    }
+
+    /// Returns the number of milliseconds since midnight.
+    pub(crate) fn time(self) -> i64 {
+        self.milliseconds.rem_euclid(DAY)
+    }
+}
+
+/// Returns the number of a date, or `None` if the date does not exist.
+pub(crate) fn day(year: i32, month: u32, day: u32) -> Option<i64> {
+    let date = NaiveDate::from_ymd_opt(year, month, day)?;
+    (FIRST_YEAR..=LAST_YEAR).contains(&year).then(|| i64::from(date.num_days_from_ce()) - EPOCH)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn days_count_from_the_end_of_1899() {
+        assert_eq!(day(1899, 12, 30), Some(0));
+        assert_eq!(day(1900, 3, 1), Some(61));
+        assert_eq!(day(2026, 2, 14), Some(46067));
+        assert_eq!(day(2026, 2, 30), None);
+        assert_eq!(Moment::of(46067.0 + 14.5 / 24.0).map(Moment::time), Some(14 * 3_600_000 + 30 * 60_000));
+        assert_eq!(Moment::of(1e7).and_then(Moment::date), None);
+        assert_eq!((Moment::of(1e12), Moment::of(f64::NAN)), (None, None));
+    }
+}

@@ -1,0 +1,45 @@
+//! Limits for formulas, checked before any engine parses one. Engines parse recursively, and 700 nested
+//! parentheses overflow a stack of 2 MiB.
+
+use shared::limits::{FORMULA_BYTES_MAX, FORMULA_NESTING_MAX};
+
+use super::FormulaError;
+
+/// Checks the length and nesting of a formula in any form. Returns the number of unclosed parentheses.
+///
+/// Repeated signs also count as nesting (`=----1`), because each is one level for a parser.
+pub fn check(formula: &str) -> Result<usize, FormulaError> {
+    if formula.len() > FORMULA_BYTES_MAX {
+        return Err(FormulaError::TooLong);
+    }
+    nesting(formula)
+}
+
+/// Like [`check`], but without the limit on length. It is for formulas that were made from a checked one.
+pub fn nesting(formula: &str) -> Result<usize, FormulaError> {
+    let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
+    for c in formula.chars() {
+        if let Some(end) = quote {
+            // A doubled quote closes and opens again, which makes no difference for the count.
+            if c == end {
+                quote = None;
+            }
+            continue;
+        }
+        match c {
+            '"' | '\'' => quote = Some(c),
+            '(' | '{' => open += 1,
+            ')' | '}' => open = open.checked_sub(1).ok_or(FormulaError::Unbalanced)?,
+            _ => {}
+        }
+        match c {
+            '+' | '-' | '\u{2212}' | '\u{2013}' | '@' => signs += 1,
+            ' ' => {}
+            _ => signs = 0,
+        }
+        if open + signs > FORMULA_NESTING_MAX {
+            return Err(FormulaError::TooDeep);
+        }
+    }
+    if quote.is_some() { Err(FormulaError::Quote) } else { Ok(open) }
+}

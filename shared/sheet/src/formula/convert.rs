@@ -1,0 +1,233 @@
+//! Converts formulas from their typed form to their stored form, and back.
+
+use std::borrow::Cow;
+
+use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+
+use super::check::check;
+use super::scan::{self, Piece};
+use super::stored::{self, StoredCorner, StoredPart, StoredReference};
+use super::{FormulaError, REF_ERROR};
+use crate::address::{Corner, Part, Reference};
+use crate::{Area, Lines, Sheet, Workbook};
+
+/// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A
+/// reference to a missing sheet stays as it was typed.
+pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
+    let open = check(typed)?;
+    let mut out = String::with_capacity(typed.len() * 2);
+    for piece in scan::scan(typed)? {
+        match piece {
+            Piece::Text(text) => out.push_str(text),
+            Piece::Reference { sheet: name, target, typed } => {
+                match sheet_of(workbook, name.as_deref(), sheet) {
+                    Some(into) => {
+                        let other = (**into.id() != *sheet).then_some(&**into.id());
+                        store_reference(&mut out, other, into, &target)?;
+                    }
+                    None => out.push_str(typed),
+                }
+            }
+        }
+    }
+    out.extend(std::iter::repeat_n(')', open));
+    if out.len() > FORMULA_STORED_BYTES_MAX { Err(FormulaError::TooLong) } else { Ok(out) }
+}
+
+/// Converts a stored formula to the form that a sheet shows. References have the current addresses of their
+/// cells, or `#REF!` if a cell is gone.
+pub fn show(stored: &str, workbook: &Workbook, sheet: Option<&str>) -> String {
+    show_with(stored, workbook, sheet, |out, sheet| push_sheet_name(out, sheet.name()))
+}
+
+/// Like [`show`], but `push_name` writes the names of sheets, including the `!` at the end.
+pub fn show_with(
+    stored: &str,
+    workbook: &Workbook,
+    sheet: Option<&str>,
+    push_name: impl Fn(&mut String, &Sheet),
+) -> String {
+    let mut out = String::with_capacity(stored.len());
+    for piece in stored::pieces(stored) {
+        match piece {
+            stored::Piece::Text(text) => out.push_str(text),
+            stored::Piece::Broken => out.push_str(REF_ERROR),
+            stored::Piece::Reference(reference) => {
+                let into = reference.sheet.or(sheet).and_then(|id| workbook.sheet(id));
+                match into.and_then(|into| Some((into, shown(into, &reference)?))) {
+                    Some((into, target)) => {
+                        if reference.sheet.is_some() {
+                            push_name(&mut out, into);
+                        }
+                        target.write(&mut out);
+                    }
+                    None => out.push_str(REF_ERROR),
+                }
+            }
+        }
+    }
+    out
+}
+
+/// Returns the cells of a stored formula that is only a reference with its sheet, such as most names have.
+/// `None` if it is something else, or if the cells are gone.
+pub fn referred<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, Area)> {
+    let pieces = stored::pieces(stored.strip_prefix('=').unwrap_or(stored));
+    let [stored::Piece::Reference(reference)] = &pieces[..] else { return None };
+    let sheet = workbook.sheet(reference.sheet?)?;
+    Some((sheet, Area::from(&shown(sheet, reference)?)))
+}
+
+/// Returns a shown formula as it reads after it was copied this number of rows down and columns to the right.
+/// Parts without `$` move.
+pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaError> {
+    map_references(typed, |_, target| shifted(target, rows, cols))
+}
+
+/// Adds `$` before every row and column of a shown formula.
+pub fn absolute(typed: &str) -> Result<String, FormulaError> {
+    let part = |part: Option<Part>| part.map(|part| Part { absolute: true, ..part });
+    let corner = |corner: Corner| Corner { row: part(corner.row), col: part(corner.col) };
+    map_references(typed, |_, target| {
+        Some(Reference { first: corner(target.first), last: target.last.map(corner) })
+    })
+}
+
+/// Returns a shown formula with other references. `map` gets the name of the sheet, if the reference has one.
+/// For `None` the formula gets `#REF!`.
+pub(crate) fn map_references(
+    typed: &str,
+    map: impl Fn(Option<&str>, &Reference) -> Option<Reference>,
+) -> Result<String, FormulaError> {
+    check(typed)?;
+    let mut out = String::with_capacity(typed.len());
+    for piece in scan::scan(typed)? {
+        match piece {
+            Piece::Text(text) => out.push_str(text),
+            Piece::Reference { sheet, target, .. } => match map(sheet.as_deref(), &target) {
+                Some(target) => {
+                    if let Some(name) = sheet {
+                        push_sheet_name(&mut out, &name);
+                    }
+                    target.write(&mut out);
+                }
+                None => out.push_str(REF_ERROR),
+            },
+        }
+    }
+    Ok(out)
+}
+
+fn sheet_of<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Option<&'w Sheet> {
+    name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_named(name))
+}
+
+fn store_reference(
+    out: &mut String,
+    sheet_id: Option<&str>,
+    sheet: &Sheet,
+    target: &Reference,
+) -> Result<(), FormulaError> {
+    let first = named_corner(sheet, target.first)?;
+    let last = target.last.map(|corner| named_corner(sheet, corner)).transpose()?;
+    let (first, last) = (first.stored(), last.as_ref().map(NamedCorner::stored));
+    StoredReference { sheet: sheet_id, first, last }.write(out);
+    Ok(())
+}
+
+/// Ids of a row and a column. The flag is true if the part was typed with `$`.
+struct NamedCorner<'s> {
+    row: Option<(Cow<'s, str>, bool)>,
+    col: Option<(Cow<'s, str>, bool)>,
+}
+
+impl NamedCorner<'_> {
+    fn stored(&self) -> StoredCorner<'_> {
+        fn part<'a>((id, absolute): &'a (Cow<'_, str>, bool)) -> StoredPart<'a> {
+            StoredPart { id, absolute: *absolute }
+        }
+        StoredCorner { row: self.row.as_ref().map(part), col: self.col.as_ref().map(part) }
+    }
+}
+
+fn named_corner(sheet: &Sheet, corner: Corner) -> Result<NamedCorner<'_>, FormulaError> {
+    fn part(lines: &Lines, part: Option<Part>) -> Result<Option<(Cow<'_, str>, bool)>, FormulaError> {
+        let Some(Part { position, absolute }) = part else { return Ok(None) };
+        let line = lines.at(position).ok_or(FormulaError::Beyond)?;
+        Ok(Some((lines.id(line), absolute)))
+    }
+    Ok(NamedCorner { row: part(sheet.rows(), corner.row)?, col: part(sheet.cols(), corner.col)? })
+}
+
+/// Returns the current address of a stored reference.
+fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
+    let first = reference.first;
+    let Some(last) = reference.last else {
+        let row = position(sheet.rows(), first.row?)?;
+        let col = position(sheet.cols(), first.col?)?;
+        return Some(Reference { first: Corner { row: Some(row), col: Some(col) }, last: None });
+    };
+    let (first_row, last_row) = span(sheet.rows(), first.row, last.row)?;
+    let (first_col, last_col) = span(sheet.cols(), first.col, last.col)?;
+    Some(Reference {
+        first: Corner { row: first_row, col: first_col },
+        last: Some(Corner { row: last_row, col: last_col }),
+    })
+}
+
+fn position(lines: &Lines, part: StoredPart<'_>) -> Option<Part> {
+    let position = lines.position(lines.line(part.id)?)?;
+    Some(Part { position, absolute: part.absolute })
+}
+
+/// Returns the ends of an area on one axis, the lower one first. Both are `None` for the whole axis.
+fn span(
+    lines: &Lines,
+    one: Option<StoredPart<'_>>,
+    other: Option<StoredPart<'_>>,
+) -> Option<(Option<Part>, Option<Part>)> {
+    let (Some(one), Some(other)) = (one, other) else { return Some((None, None)) };
+    let (one_line, other_line) = (lines.line(one.id)?, lines.line(other.id)?);
+    let (first, last) = lines.span(one_line, other_line)?;
+    let swapped = lines.comes_before(other_line, one_line);
+    let (one, other) = if swapped { (other, one) } else { (one, other) };
+    let part = |position, absolute| Some(Part { position, absolute });
+    Some((part(first, one.absolute), part(last, other.absolute)))
+}
+
+fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
+    let part = |part: Option<Part>, by: isize, max: usize| match part {
+        Some(part) if !part.absolute => {
+            let position = part.position.checked_add_signed(by).filter(|position| *position < max)?;
+            Some(Some(Part { position, ..part }))
+        }
+        part => Some(part),
+    };
+    let corner = |corner: Corner| {
+        Some(Corner {
+            row: part(corner.row, rows, SHEET_ROWS_MAX)?,
+            col: part(corner.col, cols, SHEET_COLS_MAX)?,
+        })
+    };
+    let last = match target.last {
+        Some(last) => Some(corner(last)?),
+        None => None,
+    };
+    Some(Reference { first: corner(target.first)?, last })
+}
+
+fn push_sheet_name(out: &mut String, name: &str) {
+    let plain = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        && name.chars().all(|c| c.is_alphanumeric() || c == '_')
+        && Reference::read(name).is_none()
+        && !name.eq_ignore_ascii_case("true")
+        && !name.eq_ignore_ascii_case("false");
+    if plain {
+        out.push_str(name);
+    } else {
+        out.push('\'');
+        out.push_str(&name.replace('\'', "''"));
+        out.push('\'');
+    }
+    out.push('!');
+}

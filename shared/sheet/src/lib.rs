@@ -1,0 +1,135 @@
+//! A sheet document: root `sheets`, Y.Map of sheet id → Y.Map.
+//!
+//! | key of a sheet | content |
+//! |---|---|
+//! | `name`, `ord` | its name, and a number that orders the sheets |
+//! | `d` | true if the sheet was deleted |
+//! | `moving` | true between the first and the last update of a sort or a move |
+//! | `rows`, `cols` | Y.Array of stable ids, in order |
+//! | `rowp`, `colp` | Y.Map of attributes: `"<id>/d"` deleted, `/h` size in pixels, `/x` hidden |
+//! | `cells` | Y.Map of `"<rowId>:<colId>"` → number, string, boolean or `{f: formula}` |
+//! | `fmt` | Y.Map of cells → style as JSON, and of `if/<id>` → rule of conditional formats |
+//! | `merges` | Y.Map of id → `"<rowId>:<colId>,<rowId>:<colId>"`, two corners |
+//! | `chart/…` | properties of charts, see [`chart`] |
+//!
+//! If an id is in `rows` or `cols` twice, its first position counts. The ids `r0`, `r1`… (`c0`, `c1`…) that
+//! are missing there come after all others. The attribute `/z` marks the last frozen line. `/f` and `/q`
+//! belong to filters, see [`filter`], and `/g` to groups, see [`outline`]. In `fmt`, the keys `"<rowId>:*"`,
+//! `"*:<colId>"` and `"*:*"` are the styles of a row, of a column and of the whole sheet.
+//!
+//! The root `names` maps names to formulas. Formulas refer to ids, see [`crate::formula`]. Each cell is one
+//! register in which the last write wins. The values of formulas are computed by every peer and are never
+//! sent.
+//!
+//! # Layout
+//!
+//! - [`SheetDocument`]: the document as a window or a service uses it. `edit`: operations on it. `area`:
+//!   cells by their positions. `history`: the steps that people can undo.
+//! - [`action`]: what people do with a sheet. [`selection`]: the selected cells. `cursor`: the same for the
+//!   others.
+//! - [`workbook`]: the data of a document: sheets, lines, cells. [`lines`]: rows or columns. `order`: their
+//!   order. `cell_map`: values of many cells. [`merged`]: merged cells.
+//! - [`names`]: names for cells, and places to go to. [`search`]: text to find and to replace.
+//! - [`notes`]: notes on cells. [`choices`]: lists from which people choose their content.
+//! - [`chart`]: charts over the cells.
+//! - [`cell`]: content of cells. [`entry`]: converts typed text to content. [`style`]: styles of cells.
+//!   `parsed_styles`: those that many cells share. [`palette`]: colours for them. [`rules`]: conditional
+//!   formats.
+//! - [`format`]: number formats. [`locale`]: formats of numbers and dates in a country.
+//! - [`outline`]: groups of lines, which can be collapsed.
+//! - [`filter`]: filters of rows. `series`: continues `1`, `2` and `Monday` when cells are filled.
+//! - [`book`]: the form between a document and a file of another program.
+//! - `table`: reads tables from the clipboard of other programs.
+//! - [`genesis`]: the first sheet, with the same bytes for everybody. `growth`: adds implied rows and columns
+//!   to the shared array.
+//! - [`changes`]: changes of a transaction. `read`, `observed`: update the workbook from the merge engine.
+//!   `torn`: finds ranges that a sort of somebody else has torn.
+//! - [`address`], [`formula`]: addresses as people type them (`A1`), and as they are stored (ids).
+//! - `laws` (feature `testing`): properties of documents that hold for any input.
+//! - [`csv`], [`json`]: exported forms. [`plain`]: numbers in them.
+
+pub mod action;
+pub mod address;
+mod area;
+pub mod book;
+pub mod cell;
+pub mod cell_map;
+pub mod changes;
+pub mod chart;
+pub mod choices;
+pub mod csv;
+mod cursor;
+mod document;
+mod edit;
+pub mod entry;
+pub mod filter;
+pub mod format;
+pub mod formula;
+pub mod genesis;
+mod growth;
+mod history;
+pub mod json;
+#[cfg(feature = "testing")]
+pub mod laws;
+pub mod lines;
+pub mod locale;
+pub mod merged;
+pub mod names;
+pub mod notes;
+mod observed;
+mod order;
+pub mod outline;
+pub mod palette;
+mod parsed_styles;
+pub mod plain;
+mod read;
+pub mod rules;
+pub mod search;
+pub mod selection;
+mod series;
+pub mod style;
+pub mod table;
+mod torn;
+pub mod workbook;
+
+pub use action::Action;
+pub use area::{Area, Position};
+pub use cell::Cell;
+pub use cell_map::CellKey;
+pub use changes::{Change, Edit};
+pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout};
+pub use document::SheetDocument;
+pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange};
+pub use entry::{InputContext, Typed};
+pub use filter::{Condition, Filter, OwnFilter, OwnFilters};
+pub use history::Author;
+pub use lines::{Axis, Line, Lines};
+pub use locale::Locale;
+pub use merged::Merges;
+pub use order::Order;
+pub use rustidocs_document::roots::{CHOICES, NAMES, NOTES, SHEETS};
+pub use selection::Selection;
+pub use style::Style;
+pub use workbook::{Sheet, SheetId, Workbook};
+
+/// Keys of a sheet.
+mod key {
+    pub(super) const NAME: &str = "name";
+    pub(super) const ORDER: &str = "ord";
+    pub(super) const DELETED: &str = "d";
+    pub(super) const MOVING: &str = "moving";
+    pub(super) const ROWS: &str = "rows";
+    pub(super) const COLS: &str = "cols";
+    pub(super) const ROW_ATTRIBUTES: &str = "rowp";
+    pub(super) const COL_ATTRIBUTES: &str = "colp";
+    pub(super) const CELLS: &str = "cells";
+    pub(super) const STYLES: &str = "fmt";
+    pub(super) const MERGES: &str = "merges";
+}
+
+#[cfg(test)]
+mod four_people_tests;
+#[cfg(test)]
+mod tests;
+#[cfg(test)]
+mod undo_tests;

@@ -1,0 +1,299 @@
+//! Conditional formats: styles that cells get while their values fulfil a condition.
+//!
+//! A rule is an entry of its own among the styles of the sheet, with the key `if/<id>`. So two people can add
+//! and remove rules at the same time.
+
+use std::cmp::Ordering;
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use shared::limits::{RULE_BYTES_MAX, SHEET_REPEATED_CELLS_MAX};
+
+use super::cell_map::CellKey;
+use super::entry::{InputContext, Typed};
+use super::style::Style;
+use super::{Area, Position, Sheet, format};
+
+/// Start of the keys of rules.
+pub(super) const KEY: &str = "if/";
+
+/// A rule of conditional formats.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Rule {
+    /// The condition.
+    #[serde(rename = "t")]
+    pub test: Test,
+    /// The values of the condition, as many as it [needs](Test::values).
+    #[serde(rename = "v", default, skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<Operand>,
+    /// The style of cells that fulfil the condition. Only letters and colours count.
+    #[serde(rename = "s", default)]
+    pub style: Style,
+}
+
+/// A condition for the value of a cell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Test {
+    /// A number above another one.
+    Greater,
+    /// A number above another one, or the same.
+    AtLeast,
+    /// A number below another one.
+    Less,
+    /// A number below another one, or the same.
+    AtMost,
+    /// A number between two others, including both.
+    Between,
+    /// An equal value. Upper and lower case are the same.
+    Equal,
+    /// Another value.
+    Other,
+    /// The cell shows this text somewhere.
+    Contains,
+    /// The cell is empty.
+    Empty,
+    /// Several cells of the area have this value.
+    Duplicate,
+}
+
+/// A value of a condition.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Operand {
+    /// A number, a date or a time.
+    Number(f64),
+    /// Anything else.
+    Text(String),
+}
+
+/// A rule in the document.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StoredRule {
+    /// Its id.
+    pub id: Arc<str>,
+    /// Its current area.
+    pub area: Area,
+    /// The rule.
+    pub rule: Rule,
+}
+
+/// A rule as the document has it. The area is given by its corners.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Entry {
+    /// Two corners: `<row>:<col>,<row>:<col>`.
+    #[serde(rename = "a")]
+    pub(super) area: String,
+    /// Number that orders the rules. Of several rules that hold, the first one counts.
+    #[serde(rename = "o", default)]
+    pub(super) order: f64,
+    #[serde(flatten)]
+    pub(super) rule: Rule,
+}
+
+/// The values that several cells of an area have, as texts that are equal if the values are.
+pub type Repeated = Arc<HashSet<String>>;
+
+/// Repeated values by the area of their rules.
+pub type RepeatedByArea = Vec<(Area, Repeated)>;
+
+/// Repeated values with the number of the calculation to which they belong. They are forgotten when a cell
+/// changes.
+#[derive(Debug, Default)]
+pub struct RepeatedValues(Mutex<Option<(u64, RepeatedByArea)>>);
+
+/// A rule with its corners, for the workbook.
+#[derive(Debug, Clone)]
+pub(super) struct Kept {
+    pub(super) corners: (CellKey, CellKey),
+    pub(super) order: f64,
+    pub(super) rule: Rule,
+}
+
+impl Test {
+    /// All conditions, in the order of a menu.
+    pub const ALL: [Test; 10] = [
+        Test::Greater,
+        Test::AtLeast,
+        Test::Less,
+        Test::AtMost,
+        Test::Between,
+        Test::Equal,
+        Test::Other,
+        Test::Contains,
+        Test::Empty,
+        Test::Duplicate,
+    ];
+
+    /// Returns the number of values that the condition needs.
+    pub fn values(self) -> usize {
+        match self {
+            Test::Between => 2,
+            Test::Greater | Test::AtLeast | Test::Less | Test::AtMost => 1,
+            Test::Equal | Test::Other | Test::Contains => 1,
+            Test::Empty | Test::Duplicate => 0,
+        }
+    }
+}
+
+impl Operand {
+    /// Reads a value as if it were typed into a cell.
+    pub fn typed(text: &str, context: &InputContext) -> Operand {
+        match Typed::parse(text, context) {
+            Typed::Number(number, _) => Operand::Number(number),
+            _ => Operand::Text(text.trim().to_owned()),
+        }
+    }
+}
+
+impl Rule {
+    /// Makes a rule from typed values. `None` if a value is missing, or if a comparison has no number.
+    pub fn typed(test: Test, values: &[&str], style: Style, context: &InputContext) -> Option<Rule> {
+        let values = values.iter().take(test.values()).map(|text| match test {
+            Test::Contains => Operand::Text((*text).to_owned()),
+            _ => Operand::typed(text, context),
+        });
+        let rule = Rule { test, values: values.collect(), style };
+        rule.is_complete().then_some(rule)
+    }
+
+    /// Returns true if the condition has all its values, in the right form.
+    pub(super) fn is_complete(&self) -> bool {
+        let is_usable = |value: &Operand| match (self.test, value) {
+            (Test::Greater | Test::AtLeast | Test::Less | Test::AtMost | Test::Between, value) => {
+                matches!(value, Operand::Number(_))
+            }
+            (_, Operand::Text(text)) => !text.is_empty(),
+            (_, Operand::Number(_)) => true,
+        };
+        self.values.len() == self.test.values() && self.values.iter().all(is_usable)
+    }
+
+    /// Returns true if a number fulfils the condition. Numbers are equal if their first 15 digits are.
+    pub fn holds_for_number(&self, number: f64) -> bool {
+        let to = |value: &Operand| match value {
+            Operand::Number(other) if format::computed(*other) == format::computed(number) => {
+                Some(Ordering::Equal)
+            }
+            Operand::Number(other) => number.partial_cmp(other),
+            Operand::Text(_) => None,
+        };
+        match (self.test, &self.values[..]) {
+            (Test::Greater, [than]) => to(than) == Some(Ordering::Greater),
+            (Test::AtLeast, [least]) => to(least).is_some_and(Ordering::is_ge),
+            (Test::AtMost, [most]) => to(most).is_some_and(Ordering::is_le),
+            (Test::Less, [than]) => to(than) == Some(Ordering::Less),
+            (Test::Equal, [value]) => to(value) == Some(Ordering::Equal),
+            (Test::Other, [value]) => to(value) != Some(Ordering::Equal),
+            (Test::Between, [one, other]) => {
+                let (one, other) = (to(one), to(other));
+                one == Some(Ordering::Equal)
+                    || other == Some(Ordering::Equal)
+                    || one.is_some() && other.is_some() && one != other
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns true if a text, a truth value or an error fulfils the condition.
+    pub fn holds_for_text(&self, text: &str) -> bool {
+        let is = |value: &Operand| matches!(value, Operand::Text(other) if other.to_lowercase() == text.to_lowercase());
+        match (self.test, &self.values[..]) {
+            (Test::Equal, [value]) => is(value),
+            (Test::Other, [value]) => !is(value),
+            _ => false,
+        }
+    }
+
+    /// Returns true if the condition is that cells show a text, and this one has it.
+    pub fn is_contained_in(&self, shown: &str) -> bool {
+        match (self.test, &self.values[..]) {
+            (Test::Contains, [Operand::Text(words)]) => shown.to_lowercase().contains(&words.to_lowercase()),
+            _ => false,
+        }
+    }
+}
+
+impl Entry {
+    pub(super) fn from_json(json: &str) -> Option<Entry> {
+        if json.len() > RULE_BYTES_MAX {
+            return None;
+        }
+        serde_json::from_str(json).ok().filter(|entry: &Entry| entry.rule.is_complete())
+    }
+}
+
+impl RepeatedValues {
+    /// Returns the repeated values of an area. `find` finds those of all areas, if they are not known.
+    pub fn of(&self, area: Area, calculation: u64, find: impl FnOnce() -> RepeatedByArea) -> Repeated {
+        let mut kept = self.0.lock();
+        if !matches!(&*kept, Some((known, _)) if *known == calculation) {
+            *kept = Some((calculation, find()));
+        }
+        let mut known = kept.iter().flat_map(|(_, known)| known);
+        known.find(|(other, _)| *other == area).map(|(_, values)| values.clone()).unwrap_or_default()
+    }
+}
+
+impl Sheet {
+    /// Returns the areas in which rules search for repeated values, each once. Together they have at most
+    /// [`SHEET_REPEATED_CELLS_MAX`] filled cells. `filled` returns all filled cells of the sheet, and `new`
+    /// is the area of one more rule.
+    pub fn searched_areas<K: Iterator<Item = CellKey>>(
+        &self,
+        new: Option<Area>,
+        filled: impl Fn() -> K,
+    ) -> Vec<Area> {
+        let rules = self.rules().iter().filter(|stored| stored.rule.test == Test::Duplicate);
+        let mut areas: Vec<Area> = Vec::new();
+        for area in rules.map(|stored| stored.area).chain(new) {
+            if !areas.contains(&area) {
+                areas.push(area);
+            }
+        }
+        let all = filled().count();
+        let mut counts: Vec<usize> = areas.iter().map(|area| area.cells().min(all)).collect();
+        if counts.iter().sum::<usize>() > SHEET_REPEATED_CELLS_MAX {
+            counts.fill(0);
+            for at in filled().filter_map(|key| self.position(key)) {
+                for (area, count) in areas.iter().zip(&mut counts) {
+                    *count += usize::from(area.contains(at));
+                }
+            }
+        }
+        let mut room = SHEET_REPEATED_CELLS_MAX;
+        let fitting = areas.into_iter().zip(counts).filter(|(_, count)| {
+            let left = room.checked_sub(*count);
+            room = left.unwrap_or(room);
+            left.is_some()
+        });
+        fitting.map(|(area, _)| area).collect()
+    }
+}
+
+/// A copy finds the values anew.
+impl Clone for RepeatedValues {
+    fn clone(&self) -> RepeatedValues {
+        RepeatedValues::default()
+    }
+}
+
+impl StoredRule {
+    /// Returns the values of the condition as texts, in the number format of the first cell.
+    pub fn shown_values(&self, sheet: &Sheet) -> Vec<String> {
+        let key = sheet.key_at(self.area.first_row, self.area.first_col);
+        let code = key.and_then(|key| sheet.number_format(key));
+        let text = |value: &Operand| match value {
+            Operand::Number(number) => format::show(*number, code, sheet.locale()),
+            Operand::Text(text) => text.clone(),
+        };
+        self.rule.values.iter().map(text).collect()
+    }
+
+    /// Returns true if the rule is for this cell.
+    pub fn is_for(&self, at: Position) -> bool {
+        self.area.contains((at.row, at.col))
+    }
+}

@@ -1,0 +1,380 @@
+//! The data of a sheet document: sheets, lines, cells, styles. It can be read without the merge engine.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shared::limits::SHEET_RULES_MAX;
+
+use super::area::{Area, Position};
+use super::cell::Cell;
+use super::cell_map::{CellKey, CellMap};
+use super::choices::Choices;
+use super::edit::TakenFormats;
+use super::entry::InputContext;
+use super::filter::OwnFilter;
+use super::lines::{Axis, Line, Lines};
+use super::locale::Locale;
+use super::merged::Merges;
+use super::notes::Note;
+use super::parsed_styles::ParsedStyles;
+use super::rules::{Kept, RepeatedValues, StoredRule, Test};
+use super::style::Style;
+use crate::formula;
+
+/// Id of a sheet. It never changes.
+pub type SheetId = Arc<str>;
+
+/// All sheets of a document.
+#[derive(Debug, Clone, Default)]
+pub struct Workbook {
+    /// Sheets in the order in which they are shown, without deleted ones.
+    sheets: Vec<Sheet>,
+    /// Names for formulas, sorted by name, with formulas in stored form.
+    pub(super) names: BTreeMap<String, String>,
+    /// Lists from which people choose the content of cells, by their ids.
+    pub(super) choices: BTreeMap<String, Choices>,
+    /// Input context of this window. It is not part of the document.
+    input_context: InputContext,
+}
+
+/// One sheet.
+#[derive(Debug, Clone)]
+pub struct Sheet {
+    pub(super) id: SheetId,
+    pub(super) given_name: String,
+    /// `given_name`, changed if an earlier sheet has the same name.
+    name: String,
+    pub(super) order: f64,
+    /// Formats of numbers and dates for the person who types.
+    locale: Locale,
+    pub(super) rows: Lines,
+    pub(super) cols: Lines,
+    pub(super) cells: CellMap<Cell>,
+    pub(super) styles: CellMap<Arc<Style>>,
+    pub(super) parsed_styles: ParsedStyles,
+    pub(super) row_styles: BTreeMap<Line, Style>,
+    pub(super) col_styles: BTreeMap<Line, Style>,
+    /// Style of the whole sheet.
+    pub(super) whole_style: Option<Style>,
+    /// Two corners of each merged area, by the id of the merge.
+    pub(super) merges: BTreeMap<String, (CellKey, CellKey)>,
+    /// All merged areas at their current positions.
+    placed_merges: Merges,
+    /// Those that are shown: they hide nothing.
+    merged: Merges,
+    /// Rules of conditional formats by their ids.
+    pub(super) kept_rules: BTreeMap<Arc<str>, Kept>,
+    /// The same at their current positions, in order.
+    rules: Vec<StoredRule>,
+    repeated: RepeatedValues,
+    pub(super) taken_formats: TakenFormats,
+    pub(super) notes: BTreeMap<CellKey, Note>,
+    /// The filter of the person who acts. It is not part of the document.
+    pub(super) own_filter: Option<Arc<OwnFilter>>,
+    /// Charts by their ids.
+    pub(super) charts: BTreeMap<String, super::Chart>,
+}
+
+impl Workbook {
+    /// Returns the sheets in the order in which they are shown.
+    pub fn sheets(&self) -> &[Sheet] {
+        &self.sheets
+    }
+
+    /// Returns the sheet with this id.
+    pub fn sheet(&self, id: &str) -> Option<&Sheet> {
+        self.sheets.iter().find(|sheet| *sheet.id == *id)
+    }
+
+    /// Returns the sheet with this shown name, ignoring upper and lower case.
+    pub fn sheet_named(&self, name: &str) -> Option<&Sheet> {
+        let name = name.to_lowercase();
+        self.sheets.iter().find(|sheet| sheet.name.to_lowercase() == name)
+    }
+
+    /// Returns the names for formulas, with formulas as they are shown.
+    pub fn names(&self) -> impl Iterator<Item = (&str, String)> {
+        self.names.iter().map(|(name, formula)| (&name[..], formula::show(formula, self, None)))
+    }
+
+    /// Returns the names for formulas, with formulas in stored form.
+    pub fn stored_names(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.names.iter().map(|(name, formula)| (&name[..], &formula[..]))
+    }
+
+    /// Returns the input context of this window.
+    pub fn input_context(&self) -> &InputContext {
+        &self.input_context
+    }
+
+    /// Returns the text that must be typed to get the content of a cell. It is empty for an empty cell.
+    pub fn typed(&self, sheet: &Sheet, cell: CellKey) -> String {
+        match sheet.cells.get(&cell) {
+            Some(Cell::Formula(stored)) => formula::show(stored, self, Some(&sheet.id)),
+            Some(other) => other.typed(sheet.number_format(cell), &self.input_context.locale),
+            None => String::new(),
+        }
+    }
+
+    pub(super) fn set_input_context(&mut self, context: InputContext) {
+        self.input_context = context;
+        self.sheets.iter_mut().for_each(|sheet| sheet.locale = context.locale);
+    }
+
+    pub(super) fn sheet_mut(&mut self, id: &str) -> Option<&mut Sheet> {
+        self.sheets.iter_mut().find(|sheet| *sheet.id == *id)
+    }
+
+    pub(super) fn sheets_mut(&mut self) -> &mut [Sheet] {
+        &mut self.sheets
+    }
+
+    pub(super) fn take_sheets(&mut self) -> Vec<Sheet> {
+        std::mem::take(&mut self.sheets)
+    }
+
+    /// Sorts the sheets, and distinguishes equal names that two people gave at the same time.
+    pub(super) fn set_sheets(&mut self, mut sheets: Vec<Sheet>) {
+        sheets.sort_by(|a, b| a.order.total_cmp(&b.order).then_with(|| a.id.cmp(&b.id)));
+        let mut taken = std::collections::HashSet::new();
+        for sheet in &mut sheets {
+            let mut shown = sheet.given_name.clone();
+            let mut number = 2;
+            while !taken.insert(shown.to_lowercase()) {
+                shown = format!("{} ({number})", sheet.given_name);
+                number += 1;
+            }
+            sheet.name = shown;
+            sheet.locale = self.input_context.locale;
+        }
+        self.sheets = sheets;
+    }
+}
+
+impl Sheet {
+    pub(super) fn new(id: SheetId) -> Sheet {
+        Sheet {
+            id,
+            given_name: String::new(),
+            name: String::new(),
+            order: 0.0,
+            locale: Locale::default(),
+            rows: Lines::new(Axis::Row),
+            cols: Lines::new(Axis::Col),
+            cells: CellMap::default(),
+            styles: CellMap::default(),
+            parsed_styles: ParsedStyles::default(),
+            row_styles: BTreeMap::new(),
+            col_styles: BTreeMap::new(),
+            whole_style: None,
+            merges: BTreeMap::new(),
+            placed_merges: Merges::default(),
+            merged: Merges::default(),
+            kept_rules: BTreeMap::new(),
+            rules: Vec::new(),
+            repeated: RepeatedValues::default(),
+            taken_formats: TakenFormats::default(),
+            notes: BTreeMap::new(),
+            own_filter: None,
+            charts: BTreeMap::new(),
+        }
+    }
+
+    /// Its id.
+    pub fn id(&self) -> &SheetId {
+        &self.id
+    }
+
+    /// Returns the shown name. No other sheet has it.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the formats of numbers and dates.
+    pub fn locale(&self) -> &Locale {
+        &self.locale
+    }
+
+    /// Its rows.
+    pub fn rows(&self) -> &Lines {
+        &self.rows
+    }
+
+    /// Its columns.
+    pub fn cols(&self) -> &Lines {
+        &self.cols
+    }
+
+    /// Returns its rows or its columns.
+    pub fn lines(&self, axis: Axis) -> &Lines {
+        match axis {
+            Axis::Row => &self.rows,
+            Axis::Col => &self.cols,
+        }
+    }
+
+    /// Returns the cell at a position, from 0.
+    pub fn key_at(&self, row: usize, col: usize) -> Option<CellKey> {
+        Some(CellKey { row: self.rows.at(row)?, col: self.cols.at(col)? })
+    }
+
+    /// Returns the position of a cell, from 0, or `None` if its row or column is deleted.
+    pub fn position(&self, cell: CellKey) -> Option<(usize, usize)> {
+        Some((self.rows.position(cell.row)?, self.cols.position(cell.col)?))
+    }
+
+    /// Returns the content of a cell.
+    pub fn cell(&self, cell: CellKey) -> Option<&Cell> {
+        self.cells.get(&cell)
+    }
+
+    /// Returns the content of the cell at a position.
+    pub fn cell_at(&self, row: usize, col: usize) -> Option<&Cell> {
+        self.cells.get(&self.key_at(row, col)?)
+    }
+
+    /// Returns all cells with content in no particular order, including those of deleted lines.
+    pub fn cells(&self) -> impl Iterator<Item = (CellKey, &Cell)> {
+        self.cells.iter()
+    }
+
+    /// Returns the number of these cells.
+    pub fn filled_cells(&self) -> usize {
+        self.cells.len()
+    }
+
+    /// Returns the style of a cell: its own, or that of its row, its column or the sheet.
+    pub fn style(&self, cell: CellKey) -> Option<&Style> {
+        let own = self.styles.get(&cell).map(|style| &**style).or_else(|| self.row_styles.get(&cell.row));
+        own.or_else(|| self.col_styles.get(&cell.col)).or(self.whole_style.as_ref())
+    }
+
+    /// Returns the number format of a cell, if it has one.
+    pub fn number_format(&self, cell: CellKey) -> Option<&str> {
+        self.style(cell)?.number_format.as_deref()
+    }
+
+    /// Returns the merged areas. Areas that no longer have several cells are left out.
+    pub fn merges(&self) -> impl Iterator<Item = Area> {
+        self.merged.iter()
+    }
+
+    /// Returns the merged areas at their current positions. An area is left out while another cell than its
+    /// first one has content. This happens if somebody sorts rows or fills cells while another person merges
+    /// them.
+    pub fn merged(&self) -> &Merges {
+        &self.merged
+    }
+
+    /// Finds the current positions of merged areas, after merges or lines have changed.
+    pub(super) fn place_merges(&mut self) {
+        self.placed_merges = Merges::new(self.merges.values().filter_map(|corners| self.area_of(*corners)));
+        self.show_merges();
+    }
+
+    /// Returns the merged areas, also those that are not shown.
+    pub(super) fn placed_merges(&self) -> &Merges {
+        &self.placed_merges
+    }
+
+    /// Returns true if merged areas have some of these cells. `None` stands for any cells.
+    pub(super) fn cover_any(&self, cells: Option<&[CellKey]>) -> bool {
+        let is_covered = |key: &CellKey| {
+            let at = self.position(*key).map(|(row, col)| Position { row, col });
+            at.is_some_and(|at| self.placed_merges.at(at).is_some())
+        };
+        !self.placed_merges.is_empty() && cells.is_none_or(|cells| cells.iter().any(is_covered))
+    }
+
+    /// Finds the merged areas that hide nothing, after cells have changed. Returns true if they are others
+    /// than before.
+    pub(super) fn show_merges(&mut self) -> bool {
+        let merges = &self.placed_merges;
+        let size = merges.iter().map(|area| area.cells()).fold(0, usize::saturating_add);
+        let mut filled: Vec<Position> = if size <= self.cells.len() {
+            let inside = merges.iter().flat_map(Area::positions);
+            inside.filter(|at| self.cell_at(at.row, at.col).is_some()).collect()
+        } else {
+            let places = self.cells.keys().filter_map(|key| self.position(key));
+            places.map(|(row, col)| Position { row, col }).collect()
+        };
+        filled.sort_unstable();
+        let shown = merges.hiding_nothing(&filled);
+        let is_new = shown != self.merged;
+        self.merged = shown;
+        is_new
+    }
+
+    /// Returns the rules of conditional formats. The first one that holds for a cell counts.
+    pub fn rules(&self) -> &[StoredRule] {
+        &self.rules
+    }
+
+    /// Returns the values that several cells have, as far as they are known.
+    pub fn repeated(&self) -> &RepeatedValues {
+        &self.repeated
+    }
+
+    /// Returns true if a change of one cell may change the look of others.
+    pub fn finds_duplicates(&self) -> bool {
+        self.rules.iter().any(|stored| stored.rule.test == Test::Duplicate)
+    }
+
+    /// Forgets what was found out about cells, after some have changed. `None` stands for any cells. Returns
+    /// true if formulas may look different, because they take number formats from others.
+    pub(super) fn forget_found(&mut self, changed: Option<&[CellKey]>) -> bool {
+        self.repeated = RepeatedValues::default();
+        match changed {
+            Some(changed) => self.update_taken_formats(changed),
+            None => !std::mem::take(&mut self.taken_formats).is_empty(),
+        }
+    }
+
+    /// Finds the current areas of the rules, after rules or lines have changed.
+    pub(super) fn place_rules(&mut self) {
+        let mut rules: Vec<(f64, StoredRule)> = Vec::new();
+        for (id, kept) in &self.kept_rules {
+            if let Some(area) = self.area_of(kept.corners) {
+                rules.push((kept.order, StoredRule { id: id.clone(), area, rule: kept.rule.clone() }));
+            }
+        }
+        // Rules with the same order are sorted by their ids already.
+        rules.sort_by(|one, other| one.0.total_cmp(&other.0));
+        self.rules = rules.into_iter().map(|(_, rule)| rule).take(SHEET_RULES_MAX).collect();
+        self.forget_found(None);
+    }
+
+    /// Returns the area between two corners. Deleted rows and columns do not count.
+    pub(super) fn area_of(&self, (one, other): (CellKey, CellKey)) -> Option<Area> {
+        let (first_row, last_row) = self.rows.span(one.row, other.row)?;
+        let (first_col, last_col) = self.cols.span(one.col, other.col)?;
+        Some(Area { first_row, first_col, last_row, last_col })
+    }
+
+    /// Returns the numbers of rows and columns up to the last shown cell with content.
+    pub fn used(&self) -> (usize, usize) {
+        self.cells.reach(&self.rows, &self.cols)
+    }
+
+    /// Returns the numbers of rows and columns up to the last one with content, styles, notes or attributes.
+    /// After them, nothing is lost when lines are inserted or removed.
+    pub(super) fn touched(&self) -> (usize, usize) {
+        let corners = self.merges.values().flat_map(|(one, other)| [*one, *other]);
+        let beside = self.reach(self.notes.keys().copied().chain(corners));
+        let ends = [beside, self.used(), self.styles.reach(&self.rows, &self.cols)];
+        let (rows, cols) =
+            ends.into_iter().fold((0, 0), |(rows, cols), (row, col)| (rows.max(row), cols.max(col)));
+        let end = |lines: &Lines, styles: &BTreeMap<Line, Style>| {
+            let styled = styles.keys().filter_map(|line| lines.position(*line)).max();
+            let said = lines.with_attributes().last().map(|(position, _)| *position);
+            let grouped = lines.groups().iter().map(|group| group.last).max();
+            styled.max(said).max(grouped).map_or(0, |last| last + 1)
+        };
+        (rows.max(end(&self.rows, &self.row_styles)), cols.max(end(&self.cols, &self.col_styles)))
+    }
+
+    pub(super) fn reach(&self, keys: impl Iterator<Item = CellKey>) -> (usize, usize) {
+        keys.filter_map(|key| self.position(key))
+            .fold((0, 0), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)))
+    }
+}
