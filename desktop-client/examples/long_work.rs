@@ -24,7 +24,7 @@ use gtk::{gdk, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::Kind;
-use rustidocs_sheet::{Area, Position, SheetDocument};
+use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
 /// Time after each step in which the window may still be busy with it.
 const AFTERWARDS: Duration = Duration::from_millis(1500);
@@ -108,7 +108,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     // A second person opens the document.
     let mut ben = SheetDocument::new(8).expect("a sheet");
     let sheet = ben.workbook().sheets()[0].id().clone();
-    let _ = ben.paste_text(&sheet, Area::cell(Position::default()), &text).expect("a paste");
+    let _ = ben.paste_text(&sheet, CellRange::cell(Position::default()), &text).expect("a paste");
     let snapshot = ben.document().snapshot().expect("a snapshot");
     drop((ben, text));
     let replica = SheetReplica::new(handle.client).expect("a replica");

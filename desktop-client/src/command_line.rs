@@ -1,8 +1,8 @@
-//! `rustidocs [--server URL] [--token TOKEN] [--tls-ca-cert FILE] [--name NAME] [--color #RRGGBB]
-//! [--kind text|sheet] [DOCUMENT]`
+//! The command line of the window. The comments are its help.
 
 use std::path::PathBuf;
 
+use clap::{Parser, Subcommand};
 use rustidocs_document::Kind;
 use shared::names::DocumentId;
 
@@ -13,40 +13,52 @@ use crate::session::{Person, Server};
 /// Default address of the document service (`cargo xtask run` starts it there).
 const DEFAULT_SERVER: &str = "ws://127.0.0.1:8080";
 
-/// Text of `--help`.
-pub const USAGE: &str = "\
-Write texts and fill sheets together.
+/// Write texts and fill sheets together.
+#[derive(Debug, Clone, Parser)]
+#[command(name = "rustidocs", version, args_override_self = true, args_conflicts_with_subcommands = true)]
+#[command(disable_help_subcommand = true)]
+pub struct Flags {
+    /// Something else than opening a window.
+    #[command(subcommand)]
+    pub task: Option<Task>,
+    /// The document to open, made if it is missing. Or a link that somebody sent you, such as
+    /// `https://docs.example/d/notes#TOKEN`
+    document: Option<String>,
+    /// `ws://HOST:PORT` of a document service, or `redis://[USER:PASSWORD@]HOST:PORT` of a cluster. `wss://`
+    /// and `rediss://` are encrypted. Behind a proxy, a path may follow: `wss://HOST/docs`
+    #[arg(long, env = "RUSTIDOCS_SERVER", value_name = "URL", default_value = DEFAULT_SERVER, hide_env_values = true)]
+    server: String,
+    /// Your right on that service: what follows # in a link
+    // It has no variable, because it would then go to the server of any link.
+    #[arg(long, allow_hyphen_values = true)]
+    token: Option<String>,
+    /// Certificates of the authority that signed the server's certificate. Default: SSL_CERT_FILE, or the
+    /// authorities of this system
+    #[arg(long, value_name = "FILE")]
+    tls_ca_cert: Option<PathBuf>,
+    /// Who you are to the others. Default: your login name
+    #[arg(long, env = "RUSTIDOCS_NAME")]
+    name: Option<String>,
+    /// The colour of your caret. Default: by your name
+    #[arg(long, env = "RUSTIDOCS_COLOR", value_name = "#RRGGBB")]
+    color: Option<String>,
+    /// What DOCUMENT is if it is missing: text or sheet
+    #[arg(long, default_value = "text")]
+    kind: Kind,
+}
 
-Usage: rustidocs [OPTIONS] [DOCUMENT]
-       rustidocs convert FILE NEW-FILE [SHEET]   from xlsx, ods, csv or tsv
-                                                 to xlsx, csv or tsv
-
-  DOCUMENT             the document to open, made if it is missing; or a link that
-                       somebody sent you, such as https://docs.example/d/notes#TOKEN
-
-Options:
-  --server URL         ws://HOST:PORT of a document service (default ws://127.0.0.1:8080),
-                       or redis://[USER:PASSWORD@]HOST:PORT of a cluster;
-                       wss://HOST and rediss://HOST:PORT are encrypted;
-                       behind a proxy, a path may follow: wss://HOST/docs
-  --token TOKEN        your right on that service: what follows # in a link
-  --tls-ca-cert FILE   certificates of the authority that signed the server's certificate
-                       (default: SSL_CERT_FILE, or the authorities of this system)
-  --name NAME          who you are to the others (default: your login name)
-  --color #RRGGBB      the colour of your caret (default: by your name)
-  --kind text|sheet    what DOCUMENT shall be if it is missing (default text)
-  --help, --version
-";
-
-/// The request in the command line.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Request {
-    /// Opens a window.
-    Window(Box<Options>),
-    /// Prints the usage.
-    Help,
-    /// Prints the version.
-    Version,
+/// A task without a window.
+#[derive(Debug, Clone, Subcommand)]
+pub enum Task {
+    /// Make a spreadsheet file from another one
+    Convert {
+        /// A file in xlsx, ods, csv or tsv
+        file: String,
+        /// The new file. Its name ends with .xlsx, .csv or .tsv
+        new_file: String,
+        /// The sheet for csv and tsv
+        sheet: Option<String>,
+    },
 }
 
 /// Options of the window.
@@ -69,51 +81,30 @@ pub struct Defaults {
     pub authorities: Option<PathBuf>,
 }
 
-/// Reads the arguments without the program's name.
+/// Checks the values of the command line.
 ///
-/// An error is one sentence for the terminal.
-pub fn parse(arguments: impl IntoIterator<Item = String>, defaults: Defaults) -> Result<Request, String> {
-    let mut arguments = arguments.into_iter();
-    let (mut server, mut token, mut authorities, mut name, mut color) = (None, None, None, None, None);
-    let (mut kind, mut document) = (None, None);
-    while let Some(argument) = arguments.next() {
-        let (flag, inline) = match argument.split_once('=') {
-            Some((flag, value)) if flag.starts_with("--") => (flag.to_owned(), Some(value.to_owned())),
-            _ => (argument, None),
-        };
-        let mut value =
-            || inline.clone().or_else(|| arguments.next()).ok_or_else(|| format!("{flag} needs a value"));
-        match flag.as_str() {
-            "--help" | "-h" => return Ok(Request::Help),
-            "--version" | "-V" => return Ok(Request::Version),
-            "--server" => server = Some(value()?),
-            "--token" => token = Some(value()?),
-            "--tls-ca-cert" => authorities = Some(PathBuf::from(value()?)),
-            "--name" => name = Some(value()?),
-            "--color" => color = Some(value()?),
-            "--kind" => kind = Some(value()?),
-            other if other.starts_with('-') => return Err(format!("there is no option {other}")),
-            _ if document.is_some() => return Err("only one document can be opened at a time".into()),
-            id => document = Some(id.to_owned()),
-        }
-    }
+/// # Errors
+///
+/// A value cannot be used. The text is one sentence for the terminal, and has no token.
+pub fn options(flags: Flags, defaults: Defaults) -> Result<Options, String> {
+    let Flags { mut document, mut server, mut token, tls_ca_cert: authorities, name, color, kind, task: _ } =
+        flags;
     if let Some(color) = color.as_ref().filter(|color| !is_color(color)) {
         return Err(format!("a colour is #RRGGBB, not {color}"));
     }
     let mut page_token = None;
-    if let Some(page) = server.as_deref().and_then(PageAddress::read) {
+    if let Some(page) = PageAddress::read(&server) {
         page_token = page.token;
-        (server, document) = (Some(page.server), document.or(page.document));
+        (server, document) = (page.server, document.or(page.document));
     }
     if let Some(link) = document.as_ref().filter(|document| document.contains("://")) {
         // An error does not repeat a link, because it may have a token.
         let page = PageAddress::read(link).ok_or("this is no link to a document or a list of documents")?;
         // The token of one server is no business of another one.
-        page_token = page_token.filter(|_| server.as_ref() == Some(&page.server));
-        (server, token, document) = (Some(page.server), page.token.or(token), page.document);
+        page_token = page_token.filter(|_| server == page.server);
+        (server, token, document) = (page.server, page.token.or(token), page.document);
     }
     let token = token.or(page_token);
-    let server = server.as_deref().unwrap_or(DEFAULT_SERVER);
     let mut server: Server = server
         .parse()
         .map_err(|error| format!("{}: {error}", server.split('#').next().unwrap_or_default()))?;
@@ -126,37 +117,34 @@ pub fn parse(arguments: impl IntoIterator<Item = String>, defaults: Defaults) ->
         // The variable is for all programs, so it says nothing about a server that does not encrypt.
         server = server.clone().with_authorities(&file).unwrap_or(server);
     }
-    let kind =
-        kind.map_or(Ok(Kind::Text), |kind| kind.parse().map_err(|error| format!("{kind}: {error}")))?;
     let document = match document {
         Some(id) => Some((id.parse().map_err(|error| format!("{id}: {error}"))?, kind)),
         None => None,
     };
     let name = name.or(defaults.login).unwrap_or_default();
-    Ok(Request::Window(Box::new(Options { server, person: Person::new(&name, color.as_deref()), document })))
+    Ok(Options { server, person: Person::new(&name, color.as_deref()), document })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parsed(line: &str) -> Result<Request, String> {
+    fn parsed(line: &str) -> Result<Options, String> {
         let defaults = Defaults { login: Some("ana".into()), authorities: Some("/system.pem".into()) };
-        parse(line.split_whitespace().map(str::to_owned), defaults)
+        let flags = Flags::try_parse_from(["rustidocs"].into_iter().chain(line.split_whitespace()));
+        options(flags.map_err(|bad| bad.to_string())?, defaults)
     }
 
     #[test]
     fn the_usual_lines_are_understood() {
-        let Ok(Request::Window(options)) = parsed("--server ws://127.0.0.1:9 --name Ben --kind=sheet budget")
-        else {
+        let Ok(options) = parsed("--server ws://127.0.0.1:9 --name Ben --kind=sheet budget") else {
             panic!("no window")
         };
         assert_eq!(options.person.name, "Ben");
         assert_eq!(options.document, Some(("budget".parse().unwrap(), Kind::Sheet)));
-        let Ok(Request::Window(options)) = parsed("") else { panic!("no window") };
+        let Ok(options) = parsed("") else { panic!("no window") };
         assert_eq!((options.person.name.as_str(), options.document), ("ana", None));
         assert_eq!(options.server.to_string(), DEFAULT_SERVER);
-        assert_eq!(parsed("--help whatever"), Ok(Request::Help));
     }
 
     #[test]
@@ -167,15 +155,13 @@ mod tests {
             "--server http://docs.example:8080/#T.t-9 team/plan",
             "--server ws://docs.example:8080 --token T.t-9 team/plan",
         ] {
-            let Ok(Request::Window(options)) = parsed(line) else { panic!("no window: {line}") };
+            let Ok(options) = parsed(line) else { panic!("no window: {line}") };
             assert_eq!(options.document, Some(("team/plan".parse().unwrap(), Kind::Text)), "{line}");
             assert_eq!(Ok(options.server), expected, "{line}");
         }
-        let Ok(Request::Window(options)) = parsed("--server http://a/#T http://b/d/c") else {
-            panic!("no window")
-        };
+        let Ok(options) = parsed("--server http://a/#T http://b/d/c") else { panic!("no window") };
         assert_eq!(Ok(options.server), "ws://b".parse(), "the token is for the other server");
-        for line in ["http://a/d/%ZZ#SECRET", "--server http://a:x/#SECRET", "--token SECRET! a"] {
+        for line in ["http://a/d/%C3#SECRET", "--server http://a:x/#SECRET", "--token SECRET! a"] {
             let error = parsed(line).unwrap_err();
             assert!(!error.contains("SECRET"), "{error}");
         }
@@ -184,7 +170,7 @@ mod tests {
     #[test]
     fn an_encrypted_link_believes_the_authority_that_is_named_for_it() {
         let authority = |line: &str| match parsed(line) {
-            Ok(Request::Window(options)) => match options.server {
+            Ok(options) => match options.server {
                 Server::Service { encryption, token: Some(_), .. } => {
                     encryption.and_then(|encryption| encryption.authorities)
                 }
@@ -205,13 +191,13 @@ mod tests {
     #[test]
     fn mistakes_are_told_in_one_sentence() {
         for (line, part) in [
-            ("--server", "needs a value"),
+            ("--server", "value is required"),
             ("--server tcp://x", "ws:// or redis://"),
             ("--kind poem x", "text or a sheet"),
             ("--color red", "#RRGGBB"),
             ("--tls-ca-cert /a http://b/d/c#T", "not encrypted"),
-            ("--fullscreen", "no option --fullscreen"),
-            ("a b", "one document"),
+            ("--fullscreen", "'--fullscreen'"),
+            ("a b", "'b'"),
             ("a{b", "document id"),
         ] {
             let error = parsed(line).unwrap_err();

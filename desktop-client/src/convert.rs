@@ -1,29 +1,14 @@
 //! `rustidocs convert`: makes a spreadsheet file from another one, without a server or a window.
 
-use std::process::ExitCode;
-
 use rustidocs_files::{self as file, Format, Options};
 use shared::rt::fs;
 
-/// Runs the command if the arguments name it, and returns its exit code. A document may have the name
-/// `convert`, so the command needs its files.
-pub fn run_if_asked(arguments: impl Iterator<Item = String>) -> Option<ExitCode> {
-    let arguments: Vec<String> = arguments.collect();
-    let (from, to, sheet) = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["convert", from, to] => (from, to, None),
-        ["convert", from, to, sheet] => (from, to, Some(sheet)),
-        _ => return None,
-    };
-    Some(match run(from, to, sheet) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(words) => {
-            eprintln!("rustidocs convert: {words}");
-            ExitCode::FAILURE
-        }
-    })
-}
-
-fn run(from: &str, to: &str, sheet: Option<&str>) -> Result<(), String> {
+/// Converts a file, and prints what was not kept.
+///
+/// # Errors
+///
+/// A file cannot be read, converted or written. The text is one sentence for the terminal.
+pub fn run(from: &str, to: &str, sheet: Option<&str>) -> Result<(), String> {
     let format =
         Format::of_name(to).ok_or_else(|| format!("{to}: a new file ends with .xlsx, .csv or .tsv"))?;
     let file = fs::read(from).map_err(|error| format!("{from}: {error}"))?;

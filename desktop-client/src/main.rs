@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use desktop_client::command_line::{self, Defaults, Request, USAGE};
+use clap::Parser;
+use desktop_client::command_line::{self, Defaults, Flags, Task};
 use desktop_client::{app, convert};
 use rustidocs_sheet::Locale;
 use tracing_subscriber::EnvFilter;
@@ -17,24 +18,19 @@ fn main() -> ExitCode {
     if let Some(done) = served {
         return done;
     }
-    if let Some(done) = convert::run_if_asked(std::env::args().skip(1)) {
-        return done;
+    let flags = Flags::parse();
+    if let Some(Task::Convert { file, new_file, sheet }) = &flags.task {
+        let converted = convert::run(file, new_file, sheet.as_deref());
+        let converted = converted.inspect_err(|words| eprintln!("rustidocs convert: {words}"));
+        return if converted.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     let authorities = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
     let defaults =
         Defaults { login: std::env::var("USER").ok(), authorities: authorities.map(PathBuf::from) };
-    let options = match command_line::parse(std::env::args().skip(1), defaults) {
-        Ok(Request::Window(options)) => *options,
-        Ok(Request::Help) => {
-            print!("{USAGE}");
-            return ExitCode::SUCCESS;
-        }
-        Ok(Request::Version) => {
-            println!("rustidocs {}", env!("CARGO_PKG_VERSION"));
-            return ExitCode::SUCCESS;
-        }
+    let options = match command_line::options(flags, defaults) {
+        Ok(options) => options,
         Err(words) => {
-            eprintln!("rustidocs: {words}\n\n{USAGE}");
+            eprintln!("rustidocs: {words}\n\nFor more information, try '--help'.");
             return ExitCode::from(2);
         }
     };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
 use rustidocs_calc::view::export::{to_json, workbook_to_csv};
-use rustidocs_calc::{Calculator, Values};
+use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
 use rustidocs_files::export::Exported;
 use rustidocs_files::{self as file, FileError};
@@ -59,10 +59,10 @@ pub enum Format {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExportError {
     /// This kind of document has no such format.
-    #[error("a {} is not to be had as {}", .0.as_str(), .1.as_str())]
+    #[error("{}s cannot be exported as {}", .0.as_str(), .1.as_str())]
     Format(Kind, Format),
     /// Only a sheet can be such a file.
-    #[error("a text is not to be had as {}", .0.as_str())]
+    #[error("texts cannot be exported as {}", .0.as_str())]
     NoSheet(file::Format),
     /// The file cannot be made.
     #[error(transparent)]
@@ -88,7 +88,7 @@ impl From<ExportError> for CatalogError {
 
 /// The word names no format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a format is text, csv, tsv, xlsx or json")]
+#[error("a format is text, csv, tsv, xlsx, json or info")]
 pub struct UnknownFormat;
 
 impl Format {
@@ -112,6 +112,10 @@ impl Format {
 }
 
 /// Checks that a kind of document has a format.
+///
+/// # Errors
+///
+/// [`ExportError::Format`] for a text as CSV, or a sheet as plain text.
 pub fn check(kind: Kind, format: Format) -> Result<(), ExportError> {
     match (kind, format) {
         (_, Format::Json) | (Kind::Text, Format::Text) | (Kind::Sheet, Format::Csv) => Ok(()),
@@ -133,17 +137,31 @@ impl FromStr for Format {
 }
 
 /// Decodes a document from its update and exports it.
+///
+/// # Errors
+///
+/// [`ExportError::Damaged`] if the update cannot be loaded, and the errors of [`export`].
 pub fn read(kind: Kind, update: &[u8], format: Format) -> Result<String, ExportError> {
     let document = Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?;
     export(&document, format)
 }
 
 /// Checks that a kind of document can be such a file.
+///
+/// # Errors
+///
+/// [`ExportError::NoSheet`] if the document is a text.
 pub fn check_file(kind: Kind, format: file::Format) -> Result<(), ExportError> {
     if kind == Kind::Sheet { Ok(()) } else { Err(ExportError::NoSheet(format)) }
 }
 
 /// Decodes a document from its update, and makes a file of it. See [`file::export`] for `sheet`.
+///
+/// # Errors
+///
+/// [`ExportError::NoSheet`] for a text, [`ExportError::Damaged`] if the update cannot be loaded,
+/// [`ExportError::NotComputed`] if the formulas are not computed in time, [`ExportError::File`] if the file
+/// cannot be made.
 pub fn file(
     kind: Kind,
     update: &[u8],
@@ -157,6 +175,11 @@ pub fn file(
 }
 
 /// Exports a document.
+///
+/// # Errors
+///
+/// [`ExportError::Format`] if this kind of document does not have the format, [`ExportError::Damaged`] if it
+/// cannot be read, [`ExportError::NotComputed`] if its formulas are not computed in time.
 pub fn export(document: &Document, format: Format) -> Result<String, ExportError> {
     check(document.kind(), format)?;
     if document.kind() == Kind::Sheet {
@@ -201,9 +224,9 @@ fn values(workbook: &Workbook) -> Result<Arc<Values>, ExportError> {
         return Ok(Arc::default());
     }
     let _permit = CALCULATIONS.take(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
-    let mut calculator = Calculator::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
-    calculator.load(workbook);
-    calculator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
+    let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
+    evaluator.load(workbook);
+    evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
 }
 
 impl Turns {
@@ -221,7 +244,11 @@ impl Turns {
         Turns { waiting: Places::new(WAITING_MAX, WAITING_MAX / 2), turns: Places::new(all, per_person) }
     }
 
-    /// Waits for a turn of this [holder](crate::auth::Grant::holder). It ends when the place is dropped.
+    /// Waits for a turn of this [holder](crate::auth::Claims::holder). It ends when the place is dropped.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Busy`] if too many wait already, or the turn does not come in time.
     pub async fn take(&self, holder: Option<String>) -> Result<Place, CatalogError> {
         let _waiting = self.waiting.try_take(holder.clone()).ok_or(CatalogError::Busy)?;
         timeout(TURN_DEADLINE, self.turns.take(holder)).await.map_err(|_| CatalogError::Busy)

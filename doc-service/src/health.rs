@@ -58,6 +58,10 @@ impl Health {
     }
 
     /// Waits for the next check of [`Health::run`], and returns its result.
+    ///
+    /// # Errors
+    ///
+    /// The problem that [`Health::check`] found.
     pub async fn ask(&self) -> Verdict {
         let mut checked = self.checked.subscribe();
         self.asked.notify_one();
@@ -88,6 +92,11 @@ impl Health {
     }
 
     /// Reads the settings, and saves a write on every primary.
+    ///
+    /// # Errors
+    ///
+    /// [`HealthProblem::Down`] if a node says that the cluster is down, and the errors of [`Health::look`].
+    /// [`HealthProblem::Cluster`] also if the write is not saved in time.
     pub async fn check(&self) -> Verdict {
         let meaning = self.look().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
@@ -96,6 +105,11 @@ impl Health {
     }
 
     /// Reads the settings of every primary. Logs the result if it has changed.
+    ///
+    /// # Errors
+    ///
+    /// [`HealthProblem::Silent`] if the cluster does not answer in time, [`HealthProblem::Cluster`] if a
+    /// primary cannot be asked or has unsafe settings.
     pub async fn look(&self) -> Verdict {
         let verdict = match timeout(ANSWER_MAX, self.client.saved_meaning()).await {
             Ok(meaning) => meaning.map_err(HealthProblem::from),

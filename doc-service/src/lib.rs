@@ -7,8 +7,10 @@
 //!
 //! - [`start`]: starts and stops the service.
 //! - [`http`]: documents by HTTP, and the upgrade to WebSocket.
+//! - [`control`]: documents by RESP only.
+//! - [`program`]: reads and writes for programs without Yjs.
 //! - [`sheet`]: spreadsheets in browsers.
-//! - [`gateway`]: WebSocket clients. [`control`]: documents by RESP only.
+//! - [`gateway`]: WebSocket clients.
 //! - [`service`]: the state that all endpoints share.
 //! - [`directory`]: the open documents.
 //! - [`room`]: one open document.
@@ -18,7 +20,7 @@
 //!   its connection. [`announce`]: messages for all services. [`auth`]: rights of clients.
 //! - [`local_node`]: the node that runs beside the service.
 //! - [`config`]: the command line. [`log`]: the log. [`metrics`]: counters. [`health`]: tells if edits can be
-//!   saved.
+//!   saved. [`beat`]: lets timers ring together.
 //!
 //! # State
 //!
@@ -28,6 +30,7 @@
 
 pub mod announce;
 pub mod auth;
+pub mod beat;
 pub mod catalog;
 pub mod config;
 pub mod control;
@@ -41,6 +44,7 @@ pub mod log;
 pub mod memory;
 pub mod metrics;
 pub mod outbox;
+pub mod program;
 pub mod room;
 pub mod save;
 pub mod service;

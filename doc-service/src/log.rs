@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use shared::limits::{STRANGER_LOG_LINE_BYTES_MAX, STRANGER_LOG_LINES_MAX};
 use shared::rt::time::{Duration, Instant};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::LevelFilter;
 
 /// Time in which [`STRANGER_LOG_LINES_MAX`] lines are written.
 const PERIOD: Duration = Duration::from_secs(60);
@@ -20,8 +21,18 @@ pub struct BadLog {
 }
 
 /// Starts logging by rules such as `info` or `info,doc_service::save=debug`.
+///
+/// # Errors
+///
+/// [`BadLog`] if the rules are malformed, or logging was started before.
 pub fn start(rules: &str) -> Result<(), BadLog> {
     let bad = |why: String| BadLog { rules: rules.to_owned(), why };
+    // The filter would take any other word for the name of a module, and then log nothing at all.
+    if let Some(word) =
+        rules.split(',').find(|rule| !rule.contains('=') && rule.parse::<LevelFilter>().is_err())
+    {
+        return Err(bad(format!("{word} is not a level: use error, warn, info, debug or trace")));
+    }
     let filter = EnvFilter::try_new(rules).map_err(|why| bad(why.to_string()))?;
     tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -2,8 +2,9 @@
 
 use std::process::ExitCode;
 
+use clap::Parser;
 use doc_service::auth::command;
-use doc_service::config::{BadFlags, Flags, Settings, USAGE};
+use doc_service::config::{Flags, Settings, Task};
 use doc_service::{log, start};
 
 #[cfg(feature = "jemalloc")]
@@ -18,22 +19,17 @@ fn main() -> ExitCode {
     if let Some(done) = served {
         return done;
     }
-    if std::env::args().nth(1).as_deref() == Some("token") {
-        return print_token();
-    }
-    let flags = match Flags::parse(std::env::args().skip(1)) {
+    let flags = match Flags::try_parse() {
         Ok(flags) => flags,
-        Err(BadFlags::Help) => {
-            print!("{USAGE}");
-            return ExitCode::SUCCESS;
+        Err(bad) => {
+            let _ = bad.print();
+            return if bad.use_stderr() { ExitCode::from(EXIT_USAGE) } else { ExitCode::SUCCESS };
         }
-        Err(BadFlags::Version) => {
-            println!("rustidocs-server {}", env!("CARGO_PKG_VERSION"));
-            return ExitCode::SUCCESS;
-        }
-        Err(bad) => return refuse(&bad),
     };
-    let settings = match Settings::new(flags, std::env::var("RUSTIDOCS_PASSWORD").ok()) {
+    if let Some(Task::Token(flags)) = flags.task {
+        return command::run(flags).map_or_else(|why| refuse(&why), |token| print(&token));
+    }
+    let settings = match Settings::new(flags) {
         Ok(settings) => settings,
         Err(bad) => return refuse(&bad),
     };
@@ -56,20 +52,16 @@ fn main() -> ExitCode {
     }
 }
 
-fn print_token() -> ExitCode {
-    match command::run(std::env::args().skip(2), std::env::var("RUSTIDOCS_SECRET_FILE").ok()) {
-        Ok(text) => {
-            print!("{text}");
-            ExitCode::SUCCESS
-        }
-        Err(why) => {
-            eprint!("rustidocs-server token: {why}\n\n{}", command::USAGE);
-            ExitCode::from(EXIT_USAGE)
-        }
-    }
+fn print(line: &str) -> ExitCode {
+    println!("{line}");
+    ExitCode::SUCCESS
 }
 
-fn refuse(why: &dyn std::error::Error) -> ExitCode {
-    eprint!("rustidocs-server: {why}\n\n{USAGE}");
+fn refuse(why: &dyn std::fmt::Display) -> ExitCode {
+    eprintln!(
+        "rustidocs-server: {why}
+
+For more information, try '--help'."
+    );
     ExitCode::from(EXIT_USAGE)
 }

@@ -6,11 +6,13 @@ use rustidocs_document::Kind;
 use shared::client::{Client, ClientError, Command};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX};
 use shared::names::DocumentId;
+use shared::rt::time::Instant;
 use shared::rt::{rng, task};
 
 use crate::announce;
-use crate::auth::{Auth, Grant, Keys, Place, Places};
-use crate::catalog::{Catalog, CatalogError, Found};
+use crate::auth::{Auth, Claims, Keys, Place, Places};
+use crate::beat::Beat;
+use crate::catalog::{Catalog, CatalogError, Found, Meta};
 use crate::config::Settings;
 use crate::directory::Directory;
 use crate::export::{self, ExportError, Format, Turns};
@@ -37,6 +39,8 @@ pub struct Service {
     pub memory: Arc<Memory>,
     /// Counters of the service.
     pub metrics: Arc<Metrics>,
+    /// The beat for timers of connections.
+    pub beat: Beat,
     /// True if it speaks HTTPS itself.
     pub is_encrypted: bool,
     /// Tells if edits can be saved.
@@ -54,7 +58,9 @@ impl Service {
     pub fn new(client: Client, settings: &Settings, keys: Option<Keys>) -> Service {
         let metrics = Arc::new(Metrics::default());
         let memory = Arc::new(Memory::new(settings.memory));
+        let beat = Beat(Instant::now());
         let context = Context {
+            beat,
             client: client.clone(),
             memory: memory.clone(),
             metrics: metrics.clone(),
@@ -64,9 +70,10 @@ impl Service {
         };
         let directory = Arc::new(Directory::new(context));
         let catalog = Catalog::new(client.clone());
-        let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.pages.clone()));
+        let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
+            beat,
             catalog,
             client,
             auth,
@@ -82,9 +89,19 @@ impl Service {
     }
 
     /// Exports the current document for somebody who may read it.
-    pub async fn read(&self, grant: &Grant, id: &DocumentId, format: Format) -> Result<String, CatalogError> {
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Service::turn`] and [`Service::export`]. Also if this kind of document does not have
+    /// the format.
+    pub async fn read(
+        &self,
+        claims: &Claims,
+        id: &DocumentId,
+        format: Format,
+    ) -> Result<String, CatalogError> {
         let turns = if format == Format::Text { &self.texts } else { &self.exports };
-        let turn = turns.take(grant.holder()).await?;
+        let turn = turns.take(claims.holder()).await?;
         let read = move |document: EncodedDocument| {
             // The thread stays busy even if nobody waits for the answer any more.
             let _turn = turn;
@@ -94,11 +111,29 @@ impl Service {
     }
 
     /// Waits for a turn of work that takes a thread for a long time.
-    pub async fn turn(&self, grant: &Grant) -> Result<Place, CatalogError> {
-        self.exports.take(grant.holder()).await
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Busy`] if too many wait already, or the turn does not come in time.
+    pub async fn turn(&self, claims: &Claims) -> Result<Place, CatalogError> {
+        self.exports.take(claims.holder()).await
+    }
+
+    /// The same for a [holder](Claims::holder) of a token.
+    ///
+    /// # Errors
+    ///
+    /// There is no turn in time.
+    pub async fn turn_of(&self, holder: Option<String>) -> Result<Place, CatalogError> {
+        self.exports.take(holder).await
     }
 
     /// Makes something of the current document, on another thread.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError`] if the document does not exist, is damaged or too big, or the cluster fails.
+    /// [`CatalogError::Busy`] if no memory for a copy is free in time. Also the error of `make`.
     pub async fn export<T: Send + 'static>(
         &self,
         id: &DocumentId,
@@ -118,6 +153,11 @@ impl Service {
     }
 
     /// Returns the kind of a document that [`Service::read`] finds. Loads nothing.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
+    /// cluster fails.
     pub async fn kind(&self, id: &DocumentId) -> Result<Kind, CatalogError> {
         match self.catalog.find(id).await? {
             Found::Document(meta) => Ok(meta.kind),
@@ -127,9 +167,27 @@ impl Service {
         }
     }
 
+    /// Returns the metadata of a document. One that was written without being created gets it now, and does
+    /// not wait for its first save.
+    ///
+    /// # Errors
+    ///
+    /// There is no such document, or the cluster fails.
+    pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
+        if self.catalog.find(id).await? == Found::Nothing && self.has_content(id).await? {
+            self.catalog.adopt(id).await?;
+        }
+        self.catalog.info(id).await
+    }
+
     /// Deletes a document, and closes it in all services.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
+    /// cluster fails.
     pub async fn delete(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        self.catalog.delete(id).await?;
+        self.catalog.delete(&self.info(id).await?).await?;
         self.directory.deleted(id).await;
         announce::deletion(&self.client, id).await;
         Ok(())

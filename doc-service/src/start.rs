@@ -20,6 +20,7 @@ use crate::gateway::certificate::Certificate;
 use crate::gateway::listener;
 use crate::health::{Health, HealthProblem};
 use crate::local_node::{LocalNode, LocalNodeError};
+use crate::program::Programs;
 use crate::service::Service;
 use crate::{control, http};
 
@@ -115,7 +116,8 @@ pub async fn run_until(
     if is_new {
         first_link::print(&service.auth, address, certificate.is_some());
     }
-    let router = http::router(service.clone());
+    let programs = Arc::new(Programs::new(service.clone()));
+    let router = http::router(programs.clone());
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
@@ -124,7 +126,7 @@ pub async fn run_until(
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
-        () = control::serve(service.clone(), requests) => {}
+        () = control::serve(programs, requests) => {}
     }
     service.directory.stop().await;
     check_all_saved(&service).await?;

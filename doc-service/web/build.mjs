@@ -4,7 +4,7 @@
 // three times: as it is, with gzip, and with brotli.
 
 import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
@@ -21,11 +21,14 @@ const ASSETS = '{ROOT}assets/'
  */
 const markdownAlone = {
   name: 'markdown-alone',
-  setup (build) {
+  setup(build) {
     build.onResolve({ filter: /^@codemirror\/lang-html$/ }, ({ importer }) =>
-      importer.includes('lang-markdown') ? { path: 'html', namespace: 'left-out', sideEffects: false } : undefined)
-    build.onLoad({ filter: /.*/, namespace: 'left-out' }, () => ({ contents: 'export const html = null, htmlCompletionSource = null' }))
-  }
+      importer.includes('lang-markdown') ? { path: 'html', namespace: 'left-out', sideEffects: false } : undefined,
+    )
+    build.onLoad({ filter: /.*/, namespace: 'left-out' }, () => ({
+      contents: 'export const html = null, htmlCompletionSource = null',
+    }))
+  },
 }
 
 const { metafile, outputFiles } = await build({
@@ -44,7 +47,7 @@ const { metafile, outputFiles } = await build({
   chunkNames: '[name]-[hash]',
   outdir: 'dist',
   metafile: true,
-  write: false
+  write: false,
 })
 
 const files = new Map(outputFiles.map(file => [basename(file.path), Buffer.from(file.contents)]))
@@ -56,7 +59,12 @@ const page = readFileSync('src/index.html', 'utf8')
   .replace('{ICON}', ASSETS + iconName)
   .replace('{STYLE}', ASSETS + named('.css'))
   .replace('{SCRIPT}', ASSETS + named('.js'))
-  .replace('{NEEDED}', neededScripts().map(name => `<link rel="modulepreload" href="${ASSETS}${name}">`).join('\n'))
+  .replace(
+    '{NEEDED}',
+    neededScripts()
+      .map(name => `<link rel="modulepreload" href="${ASSETS}${name}">`)
+      .join('\n'),
+  )
 files.set('index.html', Buffer.from(page))
 
 // A file that stays as it is keeps its time, and cargo embeds nothing anew.
@@ -71,13 +79,13 @@ for (const [name, content] of files) {
 for (const name of readdirSync('dist')) if (!written.has(name)) rmSync(join('dist', name))
 
 /** Adds a file with a hash in its name, and returns that name. */
-function addNamed (stem, ending, content) {
+function addNamed(stem, ending, content) {
   const name = `${stem}-${createHash('sha256').update(content).digest('hex').slice(0, 8)}.${ending}`
   files.set(name, content)
   return name
 }
 
-function write (name, content) {
+function write(name, content) {
   written.add(name)
   const path = join('dist', name)
   try {
@@ -90,7 +98,7 @@ function write (name, content) {
  * Returns the scripts that the first one needs, and then those of texts and of sheets. The browser loads them
  * while the page asks the service what kind of document it has.
  */
-function neededScripts () {
+function neededScripts() {
   const found = new Set()
   const add = path => {
     for (const { path: next, kind } of metafile.outputs[path].imports) {
@@ -110,17 +118,20 @@ function neededScripts () {
 }
 
 /** Returns the licences of all packages that are in the bundle. */
-function licences () {
+function licences() {
   const packages = new Set()
   for (const input of Object.keys(metafile.inputs)) {
     const found = input.match(/^node_modules\/((?:@[^/]+\/)?[^/]+)\//)
     if (found) packages.add(found[1])
   }
-  return [...packages].sort().map(name => {
-    const folder = join('node_modules', name)
-    const { version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    const file = readdirSync(folder).find(name => /^licen[cs]e/i.test(name))
-    const text = file ? readFileSync(join(folder, file), 'utf8').trim() : ''
-    return `${name} ${version}: ${license}\n\n${text}\n`
-  }).join(`\n${'-'.repeat(72)}\n\n`)
+  return [...packages]
+    .sort()
+    .map(name => {
+      const folder = join('node_modules', name)
+      const { version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+      const file = readdirSync(folder).find(name => /^licen[cs]e/i.test(name))
+      const text = file ? readFileSync(join(folder, file), 'utf8').trim() : ''
+      return `${name} ${version}: ${license}\n\n${text}\n`
+    })
+    .join(`\n${'-'.repeat(72)}\n\n`)
 }

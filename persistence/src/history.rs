@@ -86,8 +86,11 @@ impl History {
         format!("{text}crc {crc:08x}\n")
     }
 
-    /// Reads a history. It accepts only the exact form that [`History::encode`] writes. The error names the
-    /// fault.
+    /// Reads a history. It accepts only the exact form that [`History::encode`] writes.
+    ///
+    /// # Errors
+    ///
+    /// The bytes have any other form, a wrong CRC or too many stretches. The text names the fault.
     pub fn decode(bytes: &[u8]) -> Result<History, &'static str> {
         let text = std::str::from_utf8(bytes).map_err(|_| "not a text")?;
         let lines = text.strip_prefix(TITLE).and_then(|rest| rest.strip_prefix('\n')).ok_or("wrong title")?;

@@ -6,7 +6,7 @@
 //! # Layout
 //!
 //! - [`Store`] (`store`): the API: open, append, wait, close. [`Config`] (`config`), [`Error`] (`error`).
-//!   `state`: the state that its parts share.
+//!   `state`: the state that its parts share. `range`: the state of one range. `store_id`: the store's name.
 //! - `layout`: names of files and folders. `lock`: only one process uses a directory. `manifest`: the files
 //!   that count in a range.
 //! - `record`: records and their items. `record_buffer`: many items, encoded in place. `record_reader`: reads

@@ -63,6 +63,11 @@ impl Manifest {
     }
 
     /// Reads a manifest. It accepts only the exact form that [`Manifest::encode`] writes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadManifest::Version`] if the version is unknown, [`BadManifest::Form`] for a wrong CRC or any other
+    /// form.
     pub fn decode(bytes: &[u8]) -> Result<Manifest, BadManifest> {
         let text = std::str::from_utf8(bytes).map_err(|_| BadManifest::Form("not a text"))?;
         let body = text.len().checked_sub("crc 00000000\n".len()).and_then(|at| text.split_at_checked(at));

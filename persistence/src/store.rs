@@ -260,7 +260,11 @@ impl Store {
         core.wait_durable_blocking(generation)
     }
 
-    /// Returns an error if the store takes no more writes.
+    /// Checks that the store still takes writes.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Poisoned`] if an earlier failure has stopped all writes.
     pub fn check(&self) -> Result<(), Error> {
         self.owner.core.poison.check()
     }

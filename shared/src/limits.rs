@@ -3,8 +3,10 @@
 //!
 //! A module that needs a new bound adds it here, with the reason for its size.
 
+mod program;
 mod sheet;
 
+pub use program::*;
 pub use sheet::*;
 
 /// Slots of a cluster (Redis Cluster specification, key distribution model).

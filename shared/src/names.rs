@@ -6,6 +6,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
 use crate::limits::DOCUMENT_ID_BYTES_MAX;
 use crate::slot::Slot;
 
@@ -111,17 +113,19 @@ impl DocumentId {
     /// resolves `.` and `..`. The page does the same (`doc-service/web/src/address.ts`).
     pub fn page_path(&self) -> String {
         let is_resolved = self.0.split('/').any(|segment| matches!(segment, "" | "." | ".."));
-        let mut path = String::from("/d/");
-        for byte in self.0.bytes() {
-            match byte {
-                b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                    path.push(char::from(byte));
-                }
-                b'/' if !is_resolved => path.push('/'),
-                _ => path.push_str(&format!("%{byte:02X}")),
-            }
-        }
-        path
+        let segments: Vec<String> = self.0.split('/').map(path_segment).collect();
+        format!("/d/{}", if is_resolved { path_segment(&self.0) } else { segments.join("/") })
+    }
+
+    /// Names of the hash with the answers to requests that had an `Idempotency-Key`, and of the list with
+    /// their order.
+    pub fn receipt_keys(&self) -> [String; 2] {
+        ["receipts", "receipts:order"].map(|name| format!("{}:{name}", self.snapshot_key()))
+    }
+
+    /// Name of the key that says that a conditional write has begun at this revision.
+    pub fn revision_key(&self, revision: u64) -> String {
+        format!("{}:revision:{revision:016x}", self.snapshot_key())
     }
 
     /// The document with this channel. Returns `None` for other channels.
@@ -159,6 +163,12 @@ impl fmt::Debug for DocumentId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "DocumentId({:?})", self.0)
     }
+}
+
+/// Writes a text as one segment of a URL's path: all but the unreserved characters of RFC 3986 are encoded.
+pub fn path_segment(text: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 #[cfg(test)]

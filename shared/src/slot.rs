@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crc::{CRC_16_XMODEM, Crc, Table};
+use crc16::{State, XMODEM};
 
 use crate::limits::{PARTITIONS, RANGES, SLOTS, SLOTS_PER_RANGE};
 
@@ -76,14 +76,10 @@ impl fmt::Debug for Slot {
     }
 }
 
-/// A table that handles 16 bytes at once. A key of 16 bytes then needs 10 ns instead of 38 ns, and every
-/// request computes its slot twice.
-static XMODEM: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
-
 /// CRC16 (XMODEM) of these bytes.
 #[inline]
 pub fn crc16(bytes: &[u8]) -> u16 {
-    XMODEM.checksum(bytes)
+    State::<XMODEM>::calculate(bytes)
 }
 
 /// The part of a key that is hashed: the text between the first `{` and the next `}`. If there is none, or if

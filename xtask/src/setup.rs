@@ -30,6 +30,7 @@ const RUN_PACKAGES: &[&str] = &["adwaita-icon-theme", "fonts-dejavu-core", "libr
 const TEST_PACKAGES: &[&str] = &[
     "at-spi2-core",
     "chromium",
+    "curl",
     "dbus-x11",
     "gir1.2-atspi-2.0",
     "gnumeric",
@@ -64,6 +65,7 @@ const TEST_PROGRAMS: &[&str] = &[
     "Xvfb",
     "chromium",
     "convert",
+    "curl",
     "dbus-daemon",
     "ip",
     "nginx",

@@ -3,10 +3,9 @@
 use std::num::NonZero;
 use std::process::Command;
 
-use crate::Outcome;
 use crate::child::finish;
 use crate::repository::root;
-use crate::{build, setup, sim, web};
+use crate::{Outcome, build, setup, sim, web};
 
 /// Makes random tests try more cases than they do every day: [`shared::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
@@ -56,6 +55,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     if arguments.len() > usize::from(deep) {
         return Ok(());
     }
+    web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
     if deep { on_other_servers() } else { Ok(()) }

@@ -31,13 +31,17 @@ pub(crate) fn build() -> Outcome {
         return Ok(());
     }
     println!("xtask: building the page for the browser");
-    for script in ["check", "build"] {
-        let mut npm = Command::new("npm");
-        npm.args(["run", "--silent", script]).current_dir(&folder);
-        finish(npm)?;
-    }
+    run("check")?;
+    run("build")?;
     let stamp = folder.join(STAMP);
     File::create(&stamp).map(drop).map_err(|error| format!("{}: {error}", stamp.display()))
+}
+
+/// Runs a script of the application's `package.json`.
+pub(crate) fn run(script: &str) -> Outcome {
+    let mut npm = Command::new("npm");
+    npm.args(["run", "--silent", script]).current_dir(root().join(FOLDER));
+    finish(npm)
 }
 
 /// Returns true if nothing has changed since the last build.

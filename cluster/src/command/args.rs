@@ -56,12 +56,20 @@ impl<'a> Args<'a> {
     }
 
     /// Parses the argument with this index as an integer, as strictly as Redis.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::NotAnInteger`] if the argument is missing, or is not a 64-bit integer.
     pub fn int(&self, index: usize) -> Result<i64, CommandError> {
         self.get(index).and_then(parse_int).ok_or(CommandError::NotAnInteger)
     }
 
-    /// Parses the argument with this index as a float. `inf` and `-inf` are allowed. NaN and numbers beyond
-    /// the range of a double are errors.
+    /// Parses the argument with this index as a float. `inf` and `-inf` are allowed.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::NotAFloat`] if the argument is missing, not a number, NaN, or beyond the range of a
+    /// double.
     pub fn float(&self, index: usize) -> Result<f64, CommandError> {
         self.get(index).and_then(float::parse).ok_or(CommandError::NotAFloat)
     }

@@ -22,6 +22,11 @@ pub struct ScanOptions<'a> {
 
 impl<'a> ScanOptions<'a> {
     /// Parses `[MATCH pattern] [COUNT count]` from the argument at `first` on.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Syntax`] for an unknown option, a missing value or a count below 1,
+    /// [`CommandError::NotAnInteger`] if the count is not an integer.
     pub fn parse(args: Args<'a>, first: usize) -> Result<ScanOptions<'a>, CommandError> {
         let mut options = ScanOptions { pattern: None, count: 10 };
         let mut at = first;
@@ -48,6 +53,10 @@ impl<'a> ScanOptions<'a> {
 }
 
 /// Parses the cursor of a SCAN command.
+///
+/// # Errors
+///
+/// The argument is missing, or is not an unsigned 64-bit integer.
 pub fn cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
     let text = args.get(at).and_then(|text| std::str::from_utf8(text).ok());
     text.and_then(|text| text.parse().ok()).ok_or(CommandError::text("ERR invalid cursor"))
@@ -93,6 +102,10 @@ pub enum Sample {
 
 impl Sample {
     /// Parses the count of SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. A negative count allows repetition.
+    ///
+    /// # Errors
+    ///
+    /// The count is not an integer, or is `i64::MIN`.
     pub fn parse(args: Args<'_>, at: usize) -> Result<Sample, CommandError> {
         let count = args.int(at)?;
         if count == i64::MIN {
@@ -106,7 +119,10 @@ impl Sample {
 
     /// Returns random indices below `len`: as many as requested, or as there are.
     ///
-    /// Redis would build a reply of any size. This node refuses counts beyond what a client can receive.
+    /// # Errors
+    ///
+    /// More than [`RANDOM_MEMBERS_MAX`] repeated members are requested. Redis would build a reply of any
+    /// size, but no client could receive it.
     pub fn indices(self, len: usize) -> Result<Vec<usize>, CommandError> {
         match self {
             _ if len == 0 => Ok(vec![]),
@@ -145,7 +161,11 @@ fn distinct_below(len: usize, count: usize) -> Vec<usize> {
     chosen.into_iter().collect()
 }
 
-/// Returns an error if a collection would have more entries than its index can number.
+/// Checks that a collection has room for `more` entries.
+///
+/// # Errors
+///
+/// It would have more entries than its index can number.
 pub fn room(len: usize, more: usize) -> Result<(), CommandError> {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
         return Err(CommandError::text("ERR the value would hold too many entries"));
@@ -154,27 +174,44 @@ pub fn room(len: usize, more: usize) -> Result<(), CommandError> {
 }
 
 /// Parses `numkeys key [key …]`, where the argument at `at` is the number of keys. Returns the indices of the
-/// keys. If there are fewer arguments, the error is `too_many`.
+/// keys.
+///
+/// # Errors
+///
+/// The number of keys is not a positive integer. The error is `too_many` if there are fewer arguments than
+/// keys.
 pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result<Range<usize>, CommandError> {
     let count = positive(args, at, "ERR numkeys should be greater than 0")?;
     let first = at + 1;
     if count > args.len() - first { Err(too_many) } else { Ok(first..first + count) }
 }
 
-/// Parses the argument at `at` as a number above 0. Otherwise the error has this text.
+/// Parses the argument at `at` as a number above 0.
+///
+/// # Errors
+///
+/// An error with this `text` if the argument is anything else.
 pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number =
         args.int(at).ok().and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
     number.ok_or(CommandError::text(text))
 }
 
-/// Parses the argument at `at` as a number that is not negative. Otherwise the error has this text.
+/// Parses the argument at `at` as a number that is not negative.
+///
+/// # Errors
+///
+/// An error with this `text` if the argument is anything else.
 pub fn not_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number = args.int(at).ok().and_then(|number| usize::try_from(number).ok());
     number.ok_or(CommandError::text(text))
 }
 
 /// Parses the timeout of a blocking command, in seconds with a fraction. `None` means no timeout.
+///
+/// # Errors
+///
+/// The timeout is not a float, is negative, or is too large.
 pub fn timeout_ms(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
     let range = CommandError::text("ERR timeout is not a float or out of range");
     let seconds = args.float(at).map_err(|_| range.clone())?;

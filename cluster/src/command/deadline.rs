@@ -28,6 +28,10 @@ impl TimeForm {
     }
 
     /// Converts a number to a time, Unix milliseconds. It may be in the past, and even negative.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::InvalidExpire`] if the time overflows 64 bits.
     pub fn moment(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64, CommandError> {
         let invalid = CommandError::InvalidExpire(command);
         let millis = match self {
@@ -43,6 +47,11 @@ impl TimeForm {
     }
 
     /// Converts the number at `index`, which must be positive, as in SET and GETEX.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::NotAnInteger`] if it is not an integer, [`CommandError::InvalidExpire`] if it is not
+    /// positive or the time overflows.
     pub fn positive(
         self,
         args: &Args<'_>,

@@ -159,6 +159,10 @@ impl<'c> KeyContext<'c> {
     }
 
     /// Returns the string value of a key.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
     #[inline]
     pub fn string(&mut self, key: &[u8]) -> Result<Option<&[u8]>, CommandError> {
         match self.entry(key) {
@@ -176,6 +180,11 @@ impl<'c> KeyContext<'c> {
     }
 
     /// Replaces the string value of a key by the result of `new`, which gets the old one. The deadline stays.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type, or the error of `new`. The value is then
+    /// unchanged.
     pub fn replace_string<T: AsRef<[u8]>>(
         &mut self,
         key: &[u8],
@@ -222,6 +231,10 @@ impl<'c> KeyContext<'c> {
 
     /// Changes a string in place. A missing key first becomes a string of zero bytes. `change` gets at least
     /// `len` bytes, and returns true as its second result if it changed one of them.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
     pub fn edit_string<R>(
         &mut self,
         key: &[u8],
@@ -261,6 +274,10 @@ impl<'c> KeyContext<'c> {
     }
 
     /// Returns the collection of a key.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
     pub fn find<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&C>, CommandError> {
         match self.entry(key) {
             None => Ok(None),
@@ -270,6 +287,10 @@ impl<'c> KeyContext<'c> {
 
     /// Returns the collection of a key, for changes. After the command it is measured again, and the key is
     /// removed if the collection is empty.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
     pub fn find_mut<C: Collection>(&mut self, key: &[u8]) -> Result<Option<&mut C>, CommandError> {
         match self.locate(key, true) {
             Some((slot, position)) => self.borrow(slot, position, key).map(Some),
@@ -279,6 +300,10 @@ impl<'c> KeyContext<'c> {
 
     /// Returns the collection of a key, for changes, like [`KeyContext::find_mut`]. A missing key gets an
     /// empty one.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
     pub fn find_or_create<C: Collection>(&mut self, key: &[u8]) -> Result<&mut C, CommandError> {
         let slot = self.slot_of(key);
         let position = match self.locate_in(slot, key, true) {
@@ -403,6 +428,10 @@ impl<'c> KeyContext<'c> {
     /// Handles a key with another type, for commands that look at several keys. The type is an error. But if
     /// the command was waiting and is being served now, the key is skipped, as it was while the command
     /// waited.
+    ///
+    /// # Errors
+    ///
+    /// The error in `found`, unless the key is skipped.
     pub fn or_pass_over<T>(&self, found: Result<Option<T>, CommandError>) -> Result<Option<T>, CommandError> {
         match found {
             Err(CommandError::WrongType) if self.effects.serves => Ok(None),

@@ -9,7 +9,7 @@
 //!   effects that are handled after the command.
 //! - [`clock`]: the time, as a command sees it; [`deadline`]: times to live; [`float`]: parsing of floats;
 //!   [`long_double`]: sums of them.
-//! - [`notify`]: keyspace notifications.
+//! - [`notify`]: keyspace notifications. `collection`: shared parts of the commands on collections.
 //! - One module for each group of commands, with its rows in `COMMANDS`.
 
 pub mod args;

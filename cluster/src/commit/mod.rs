@@ -48,6 +48,11 @@ pub enum Outcome {
 }
 
 /// Runs one command on keys.
+///
+/// # Errors
+///
+/// The error of the handler. Also if this replica or the migration of the slot does not allow the command, or
+/// the log refuses its effects.
 pub fn run(
     node: &Node,
     effects: &mut PendingEffects,
@@ -101,6 +106,11 @@ pub fn run(
 
 /// Runs the commands of a transaction as one. No other command runs in between, and the log has all of it or
 /// none.
+///
+/// # Errors
+///
+/// This replica or the migration of the slot does not allow a command, or the log refuses the effects. Errors
+/// of single commands are left to `each`.
 pub fn run_all<'q>(
     node: &Node,
     effects: &mut PendingEffects,
@@ -146,6 +156,10 @@ impl Transaction<'_> {
     }
 
     /// Runs one command of the transaction.
+    ///
+    /// # Errors
+    ///
+    /// The error of the handler.
     pub fn run(
         &mut self,
         (spec, handler, args): (&CommandSpec, KeysHandler, Args<'_>),

@@ -95,6 +95,11 @@ pub(super) fn may_run(
 
 /// Does the same for a command that is queued after MULTI. It is refused now and not at EXEC, or waits for a
 /// key that is being sent.
+///
+/// # Errors
+///
+/// [`CommandError::InTransfer`] if a key is being sent. A redirection or refusal if the command cannot run
+/// here while its slot migrates.
 #[inline]
 pub fn check_queued(
     node: &Node,

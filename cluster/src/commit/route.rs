@@ -32,6 +32,10 @@ pub struct ClientFlags {
 }
 
 /// Returns the locks that a request needs, or the reason why it is refused here.
+///
+/// # Errors
+///
+/// [`CommandError::CrossSlot`] if the keys lie in several slots of a cluster, and the errors of [`serves`].
 #[inline]
 pub fn route(
     spec: &CommandSpec,
@@ -79,6 +83,10 @@ pub fn route(
 }
 
 /// Refuses a command with these flags if this node does not serve the slot.
+///
+/// # Errors
+///
+/// The same as for [`serves_owned`].
 #[inline]
 pub fn serves(
     config: &Config,
@@ -95,6 +103,11 @@ pub fn serves(
 
 /// Does the same for a slot whose owner is already known. The configuration may allow the command although
 /// the cluster is down.
+///
+/// # Errors
+///
+/// [`CommandError::Moved`] if another node serves the slot, [`CommandError::InTransfer`] while it changes its
+/// owner, `CLUSTERDOWN` if nobody serves it or the cluster is down.
 #[cold]
 pub fn serves_owned(
     config: &Config,

@@ -61,6 +61,11 @@ impl Directive {
 
 /// Reads the settings of a command line, without the program's name. The first word may name a file, and
 /// options follow.
+///
+/// # Errors
+///
+/// [`ConfigError::Unreadable`] if a file cannot be read, [`ConfigError::Directive`] if a directive or option
+/// is refused.
 pub fn load(args: impl Iterator<Item = String>) -> Result<Settings, ConfigError> {
     let mut args = args.peekable();
     let mut directives = Vec::new();

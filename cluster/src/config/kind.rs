@@ -30,7 +30,11 @@ const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 
 impl Kind {
     /// Returns the canonical text of these words. Some kinds are set in parts: they keep the rest of
-    /// `before`, the text until now. The error is the reason, in redis-server's words.
+    /// `before`, the text until now.
+    ///
+    /// # Errors
+    ///
+    /// The words are not a valid value of this kind. The text is the reason, in redis-server's words.
     pub fn canonical(self, words: &[&str], before: &str) -> Result<String, String> {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
         match (self, words) {

@@ -73,6 +73,10 @@ impl Settings {
     }
 
     /// Sets a setting, also one that CONFIG SET may not change. For settings that the program makes itself.
+    ///
+    /// # Errors
+    ///
+    /// The name is unknown, or the words are not a valid value. The text is the reason.
     pub fn put(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
         self.take(name, words).map(drop)
     }
@@ -91,8 +95,12 @@ impl Settings {
         Ok(reason)
     }
 
-    /// Returns a copy with all these changes, or an error if one of them is refused. The pairs are names, in
-    /// upper or lower case, and values.
+    /// Returns a copy with all these changes. The pairs are names, in upper or lower case, and values.
+    ///
+    /// # Errors
+    ///
+    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable, is named
+    /// twice, or gets an invalid value.
     pub fn with(&self, pairs: &[(String, String)]) -> Result<(Settings, Config), SetError> {
         let mut new = self.clone();
         let refused =

@@ -225,6 +225,11 @@ impl Config {
     }
 
     /// Validates settings and returns their values.
+    ///
+    /// # Errors
+    ///
+    /// A value cannot be used, alone or together with the others. The error has the name of the setting and
+    /// the reason.
     pub fn of(settings: &Settings) -> Result<Config, Unfit> {
         let text = |name| settings.get(name).unwrap_or_default();
         let owned = |name| text(name).to_owned();

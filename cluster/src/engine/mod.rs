@@ -14,7 +14,7 @@
 //! - [`tick`]: periodic work: links, pings, suspicions.
 //! - [`heartbeat`]: makes pings and pongs. [`receive`]: handles them. [`rumors`]: handles what they say about
 //!   other nodes.
-//! - [`handshake`]: joins new nodes.
+//! - [`handshake`]: joins new nodes. `duplicate_id`: two processes with the same node id.
 //! - [`failure`]: suspicions, failure reports, majorities.
 //! - [`failover`]: elects the primary of each shard, so that no saved write is lost.
 //! - [`claims`]: claims to slots, and collisions of epochs. [`slots`]: moves slots to another shard.

@@ -25,7 +25,11 @@ pub fn dump(entry: &Entry, out: &mut Vec<u8>) {
     }
 }
 
-/// Creates an entry from a dump. The error says what is wrong with the bytes.
+/// Creates an entry from a dump.
+///
+/// # Errors
+///
+/// The dump is empty, has an unknown type, or holds a damaged value. The text says which.
 pub fn restore(key: &[u8], dumped: &[u8], deadline: u64, clock: u32) -> Result<Entry, String> {
     match dumped {
         [STRING, value @ ..] => Ok(Entry::string(key, value, deadline, clock)),

@@ -36,6 +36,11 @@ pub struct Log {
 
 impl Log {
     /// Opens the log with these settings, and replays its contents.
+    ///
+    /// # Errors
+    ///
+    /// The folder is in use, a file cannot be read or written, is damaged or has an unknown version, or an
+    /// entry cannot be replayed.
     pub fn open(config: &Config, replay: &KeyspaceReplay<'_>) -> Result<Log, persistence::Error> {
         let mut log = Log {
             store: None,
@@ -65,6 +70,10 @@ impl Log {
 
     /// Appends effects to the log of a slot. Called under the lock of its partition, so the log has the order
     /// of the changes.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Misconfigured`] if the store refuses the write, as it does after a disk failure.
     #[inline]
     pub fn append(&self, slot: Slot, effects: &[u8]) -> Result<Option<Appended>, CommandError> {
         #[cfg(feature = "sim")]
@@ -81,6 +90,10 @@ impl Log {
     }
 
     /// Appends the effects of one write to the logs of several slots. A crash keeps all of them or none.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Misconfigured`] if the store refuses the write, as it does after a disk failure.
     pub fn append_atomic<'e>(
         &self,
         effects: impl Iterator<Item = (Slot, &'e [u8])>,
@@ -103,7 +116,11 @@ impl Log {
         Some(Appended { generation, backpressure: false })
     }
 
-    /// Returns an error if the log accepts no writes.
+    /// Checks that the log accepts writes.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Misconfigured`] if an earlier failure has stopped the store.
     #[inline]
     pub fn check(&self) -> Result<(), CommandError> {
         match &self.store {
@@ -155,6 +172,10 @@ impl Log {
     }
 
     /// Waits until this generation is on disk.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Misconfigured`] if the store fails before that.
     pub async fn durable(&self, generation: Generation) -> Result<(), CommandError> {
         match &self.store {
             None => Ok(()),
@@ -219,6 +240,10 @@ impl Log {
     }
 
     /// Makes everything durable and closes the store.
+    ///
+    /// # Errors
+    ///
+    /// The last write or fsync fails, or the store has failed before.
     pub fn close(&self) -> Result<(), persistence::Error> {
         self.store.as_ref().map_or(Ok(()), Store::close)
     }

@@ -77,12 +77,21 @@ impl Replay for KeyspaceReplay<'_> {
 
 impl KeyspaceReplay<'_> {
     /// Restores an entry of a base.
+    ///
+    /// # Errors
+    ///
+    /// The entry is cut short, or its value is damaged. The text says which.
     pub fn restored(&self, entry: &[u8]) -> Result<Entry, String> {
         let (deadline, key, dumped) = base_entry(entry).ok_or("an entry is cut short")?;
         dump::restore(key, dumped, deadline, self.clock.new_key())
     }
 
     /// Runs an effect. The caller holds the slot's partition.
+    ///
+    /// # Errors
+    ///
+    /// The effect is not a sequence of complete requests, or one of them cannot be run. Earlier ones stay
+    /// applied.
     pub fn effect_under(
         &self,
         locks: &mut PartitionLocks<'_>,

@@ -97,6 +97,11 @@ impl Node {
     }
 
     /// CONFIG SET: changes settings, all or none. They are valid for every request that arrives later.
+    ///
+    /// # Errors
+    ///
+    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a change is not allowed, or the
+    /// TLS files cannot be used.
     pub fn set(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
         let mut settings = self.settings.write();
         let (new, config) = settings.0.with(pairs)?;
@@ -122,6 +127,12 @@ impl Node {
     }
 
     /// Refuses a command that the present state of the node does not allow.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Loading`] while the data is incomplete. For a write, [`CommandError::ReadOnly`] on a
+    /// replica, [`CommandError::NoReplicas`] with too few replicas, and [`CommandError::Misconfigured`] if
+    /// the log has failed.
     #[inline]
     pub fn check_state(&self, spec: &CommandSpec, config: &Config) -> Result<(), CommandError> {
         self.replication.check_whole(spec)?;

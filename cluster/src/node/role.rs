@@ -125,18 +125,30 @@ impl Replication {
     }
 
     /// Refuses a write on a replica.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::ReadOnly`] if this node is a replica.
     #[inline]
     pub fn check_write(&self) -> Result<(), CommandError> {
         if self.is_replica() { Err(CommandError::ReadOnly) } else { Ok(()) }
     }
 
     /// Refuses a command that needs the node's data while that is incomplete.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::Loading`] if the data is incomplete and the command lacks the flag `LOADING`.
     #[inline]
     pub fn check_whole(&self, spec: &CommandSpec) -> Result<(), CommandError> {
         if self.is_partial() && !spec.has(flag::LOADING) { Err(CommandError::Loading) } else { Ok(()) }
     }
 
     /// Refuses a write if there are too few replicas (`min-replicas-to-write`).
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::NoReplicas`] if too few replicas are within `min-replicas-max-lag`.
     #[inline]
     pub fn check_copies(&self, config: &Config) -> Result<(), CommandError> {
         // A 0 in either setting turns the check off (redis.conf).

@@ -27,6 +27,10 @@ impl Workers {
     /// Starts this many workers. 0 starts one for each core but one. That core is for the log's writer, the
     /// bus, and the kernel's work on sockets. With a worker there too, one request in a round trip took 1.1
     /// times the processor time on two cores.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot start a thread or its runtime.
     pub fn start(count: usize) -> io::Result<Workers> {
         let cores = task::parallelism();
         let count = if count == 0 { (cores - 1).max(1) } else { count }.min(WORKERS_MAX);
@@ -45,6 +49,10 @@ impl Workers {
 
     /// Starts a thread with a runtime that serves no connections, for work that must not wait for commands.
     /// It ends with the workers.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot start a thread or its runtime.
     pub fn start_apart(&self, name: &str) -> io::Result<Handle> {
         let mut stop = self.stopping.subscribe();
         let until = async move { stop.wait_for(|stop| *stop).await.map(drop).unwrap_or_default() };

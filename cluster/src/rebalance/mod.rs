@@ -39,9 +39,12 @@ pub async fn run(arguments: Arguments) -> Result<(), String> {
     let mut survey = Survey::of(&arguments).await?;
     let mut added = Vec::new();
     for new in &arguments.added {
-        added.push(survey.meet(new).await?);
+        match arguments.only_plan {
+            true => survey.suppose(new).await?,
+            false => added.push(survey.meet(new).await?),
+        }
     }
-    if !arguments.added.is_empty() {
+    if !added.is_empty() {
         let until = Instant::now() + Duration::from_millis(JOIN_MS);
         while !(survey.knows(&added) && survey.is_known_to_all().await) {
             if Instant::now() >= until {

@@ -61,11 +61,28 @@ impl Survey {
     /// # Errors
     /// One of both nodes refuses, or cannot be reached.
     pub async fn meet(&self, new: &(String, u16)) -> Result<NodeId, String> {
-        let id = ask(&self.arguments, new, &["CLUSTER", "MYID"]).await?;
-        let id = id.as_str().and_then(|id| id.parse().ok()).ok_or("what CLUSTER MYID answers is no id")?;
+        let id = self.id_of(new).await?;
         let (host, port) = new;
         let words = ["CLUSTER", "MEET", host, &port.to_string()];
         ask(&self.arguments, &self.arguments.node, &words).await.map(|_| id)
+    }
+
+    /// Counts a node as a primary without slots, but does not make it join.
+    ///
+    /// # Errors
+    /// The node refuses, or cannot be reached.
+    pub async fn suppose(&mut self, new: &(String, u16)) -> Result<(), String> {
+        let id = self.id_of(new).await?;
+        if let Err(at) = self.primaries.binary_search_by_key(&id, |primary| primary.id) {
+            self.primaries
+                .insert(at, Primary { id, address: new.clone(), slots: SlotSet::default(), reachable: true });
+        }
+        Ok(())
+    }
+
+    async fn id_of(&self, node: &(String, u16)) -> Result<NodeId, String> {
+        let id = ask(&self.arguments, node, &["CLUSTER", "MYID"]).await?;
+        Ok(id.as_str().and_then(|id| id.parse().ok()).ok_or("the answer to CLUSTER MYID is not an id")?)
     }
 
     /// Returns true if all these nodes are primaries of the cluster.

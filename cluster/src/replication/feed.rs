@@ -71,6 +71,11 @@ pub struct ReplicaState {
 }
 
 /// Serves a replica until it is gone or this node is not a primary any more.
+///
+/// # Errors
+///
+/// [`FeedError::Ended`] if this node may not feed replicas any more. Another [`FeedError`] if the replica is
+/// silent, connects again or breaks the protocol, or if the connection or the store fails.
 pub async fn serve(
     node: &Arc<Node>,
     stream: &mut TcpStream,

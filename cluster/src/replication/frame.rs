@@ -344,7 +344,11 @@ impl RangeDigests {
 }
 
 /// Finds the first frame in these bytes. Returns its kind and the place where it ends, or `None` if it is
-/// incomplete. Returns an error if its contents are longer than `most` bytes.
+/// incomplete.
+///
+/// # Errors
+///
+/// [`Oversized`] if its contents are longer than `most` bytes.
 pub fn first(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, Oversized> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let Some((len, rest)) = rest.split_first_chunk() else { return Ok(None) };

@@ -11,7 +11,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use persistence::{Appended, History, Receive, RequiredEnds, Store, Unapplied};
+use persistence::{Appended, History, Receive, Replay, RequiredEnds, Store, Unapplied};
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 use shared::rt::time;
 use shared::slot::Slot;
@@ -25,8 +25,6 @@ use crate::keyspace::PartitionLocks;
 use crate::log::replay::{KeyspaceReplay, write_base_entry};
 use crate::node::Node;
 
-use persistence::Replay;
-
 /// The reason why a frame is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum IntakeError {
@@ -39,7 +37,7 @@ pub enum IntakeError {
     /// The primary has less than this replica.
     #[error(
         "the primary lacks what this replica holds (its log ends before this one's, or was written by others): not synchronised. \
-         REPLICAOF said anew has this replica take over what the primary holds"
+         To take over what the primary holds, say REPLICAOF NO ONE, and then REPLICAOF again"
     )]
     WouldLose,
     /// The replica has other data at the same offset.

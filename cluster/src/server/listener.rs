@@ -26,6 +26,10 @@ pub struct ListenError {
 
 /// Binds a port on every configured address, in the current runtime. For port 0, the system chooses a port
 /// for the first address, and the others use the same. Returns the real port.
+///
+/// # Errors
+///
+/// [`ListenError`] if an address cannot be bound, unless it is optional (`-` before it).
 pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), ListenError> {
     let mut port = port;
     let mut listeners = Vec::new();

@@ -6,7 +6,7 @@
 //! - [`connection`]: one connection: reads, runs, writes. `dispatch`: one request. `forwarding`: requests for
 //!   other nodes. `prefetch`: fetches the memory for later requests. `timing`: command timing. [`blocked`]:
 //!   events that block a client.
-//! - `barrier`: decides when a reply may leave.
+//! - `barrier`: decides when a reply may leave. `scratch`: buffers that the connections of a worker share.
 //! - [`session`]: the state of a connection.
 //! - [`command`]: commands about connections and the node, and the table of all commands.
 

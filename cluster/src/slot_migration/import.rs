@@ -65,6 +65,11 @@ pub enum ImportError {
 }
 
 /// Takes in slots over a connection until it ends. `input` has the bytes that were already read.
+///
+/// # Errors
+///
+/// [`ImportError`] if the source is silent or breaks the protocol, the connection or the store fails, or this
+/// node cannot take the slots now. The source is told the reason if possible.
 pub async fn serve(
     node: &Arc<Node>,
     stream: &mut TcpStream,

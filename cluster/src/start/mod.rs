@@ -90,6 +90,11 @@ pub enum NodeError {
 
 impl RunningNode {
     /// Starts a node. It accepts connections when this returns.
+    ///
+    /// # Errors
+    ///
+    /// [`NodeError`] if a setting or certificate is invalid, the folder holds data of Redis, or a port, a
+    /// file, the log, the cluster bus or a thread cannot be set up.
     pub fn start(settings: Settings) -> Result<RunningNode, NodeError> {
         let config = Config::of(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
         if let Some(file) = redis_files::find(&config) {
@@ -197,6 +202,10 @@ impl RunningNode {
 
     /// Stops the node in an orderly way: accepts no new connections, closes the old ones, and writes and
     /// syncs the log.
+    ///
+    /// # Errors
+    ///
+    /// [`NodeError::Log`] if the log cannot be written and synced.
     pub fn stop(self) -> Result<(), NodeError> {
         self.node.workers.stop();
         if let Some(bus) = &self.node.bus

@@ -16,6 +16,10 @@ use crate::config::Config;
 static LEVEL: OnceLock<reload::Handle<LevelFilter, Registry>> = OnceLock::new();
 
 /// Starts logging with the settings of a node. A process has one event log, so later calls change nothing.
+///
+/// # Errors
+///
+/// The log file cannot be opened.
 pub fn start(config: &Config) -> io::Result<()> {
     let writer = if config.logfile.is_empty() {
         BoxMakeWriter::new(io::stdout)

@@ -374,6 +374,8 @@ fn one_command_adds_a_node_spreads_the_slots_and_drains_one_that_leaves() {
     let (planned, said) = rebalance(&cluster, &["--add", &address, "--plan"]);
     assert!(planned && said.contains("4 primaries, 4096 of 16384 slots move:"), "{said}");
     assert_eq!(owned(&cluster)[new], 0, "only planned");
+    let known = raw(cluster.node(new)).call(&["CLUSTER", "NODES"]).text;
+    assert_eq!(String::from_utf8_lossy(&known).lines().count(), 1, "a plan lets no node join");
     let (moved, said) = rebalance(&cluster, &["--add", &address]);
     assert!(moved && said.ends_with("4096 slots have moved\n"), "{said}");
     let bar: Vec<&str> = said.lines().filter(|line| line.contains(" % ")).collect();

@@ -52,7 +52,9 @@ const ONLY_ADMINS_SHARE: &str =
 /// Opens the window and runs until it is closed. Sheets show and read numbers and dates in the way of
 /// `locale`.
 ///
-/// Errors: there is no display, or the system gives no thread for the session.
+/// # Errors
+///
+/// There is no display, or the session's thread cannot start.
 pub fn run(options: Options, state: PathBuf, locale: Locale) -> std::io::Result<()> {
     // Without this check relm4 would panic.
     gtk::init().map_err(|_| std::io::Error::other("there is no display"))?;

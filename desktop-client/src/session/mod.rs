@@ -10,7 +10,7 @@
 //!   [`presence`], [`saving`] and [`status`].
 //! - [`link`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
 //!   address. [`url`]: links that people send each other. [`connect`]: the socket.
-//! - [`directory`]: the list of documents.
+//! - [`directory`]: the list of documents. `worker`: the session's thread.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
 //! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
 //! - [`limits`]: all bounds.
@@ -109,7 +109,9 @@ pub struct DocumentHandle {
 impl Session {
     /// Starts the session's thread. That thread calls `window` when there is news to [take](Session::take).
     ///
-    /// Errors: the system gives no thread or no runtime.
+    /// # Errors
+    ///
+    /// The thread or its runtime cannot start.
     pub fn start(settings: Settings, window: impl Fn() + Send + 'static) -> std::io::Result<Session> {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let mailbox = Mailbox::new();
@@ -127,6 +129,10 @@ impl Session {
 
     /// Opens a document. The earlier one stays open in the background until its edits are saved. With `make`,
     /// a missing document is created as soon as there is a connection.
+    ///
+    /// # Errors
+    ///
+    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
     pub fn open(
         &mut self,
         document: DocumentId,
@@ -141,6 +147,10 @@ impl Session {
     }
 
     /// Sends a request about the list of documents. The answer comes in a batch.
+    ///
+    /// # Errors
+    ///
+    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
     pub fn request(&self, request: DirectoryRequest) -> Result<(), SendError> {
         self.send(Command::Directory(request))
     }
@@ -155,6 +165,10 @@ impl Session {
     }
 
     /// Sends a request about the links to a document. The answer comes in a batch.
+    ///
+    /// # Errors
+    ///
+    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
     pub fn request_links(&self, document: DocumentId, request: LinkRequest) -> Result<(), SendError> {
         self.send(Command::Links(document, request))
     }
@@ -181,12 +195,20 @@ impl Session {
 
 impl DocumentHandle {
     /// Hands over an edit of the page: one Yjs v1 update.
+    ///
+    /// # Errors
+    ///
+    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
     pub fn edit(&self, update: Bytes) -> Result<(), SendError> {
         self.send(RoomCommand::Edit(update))
     }
 
     /// Sets a field of the window's awareness state, such as the caret ([`presence::CURSOR`]). The others get
     /// only the latest value.
+    ///
+    /// # Errors
+    ///
+    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
     pub fn presence(&self, field: &'static str, value: Value) -> Result<(), SendError> {
         self.send(RoomCommand::Presence(field, value))
     }

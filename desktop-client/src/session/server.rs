@@ -10,6 +10,7 @@ use serde_json::Value;
 use shared::client::config::BadUrl;
 use shared::client::{ClientConfig, Encryption};
 use shared::names::DocumentId;
+use url::Url;
 
 use super::url::path_segment;
 
@@ -157,23 +158,11 @@ impl FromStr for Server {
     type Err = BadServer;
 
     fn from_str(text: &str) -> Result<Server, BadServer> {
-        let (scheme, rest) = text.split_once("://").ok_or(BadServer::Scheme)?;
-        let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
-        let rest = rest.trim_end_matches('/');
-        let service = |default_port, encryption| {
-            let (host, prefix) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-            if !prefix.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#') {
-                return Err(BadServer::Authority);
-            }
-            let (authority, prefix) = (authority(host, default_port)?, prefix.to_owned());
-            Ok(Server::Service { authority, prefix, encryption, token: None })
-        };
+        // The address of a cluster may name several hosts, so it is no URL.
+        let (scheme, _) = text.split_once("://").ok_or(BadServer::Scheme)?;
         match scheme {
-            "ws" | "http" if Encryption::from_query(query) != Ok(Encryption::default()) => {
-                Err(BadServer::NotEncrypted)
-            }
-            "ws" | "http" => service(80, None),
-            "wss" | "https" => service(443, Some(Encryption::from_query(query).map_err(encryption)?)),
+            "ws" | "http" => service(text, false),
+            "wss" | "https" => service(text, true),
             "redis" | "rediss" => {
                 let config: ClientConfig = text.parse().map_err(encryption)?;
                 let seeds: Vec<String> = config.seeds.iter().map(ToString::to_string).collect();
@@ -205,18 +194,20 @@ fn encryption(bad: BadUrl) -> BadServer {
     }
 }
 
-fn authority(text: &str, default_port: u16) -> Result<String, BadServer> {
-    let has_port =
-        text.rsplit_once(':').is_some_and(|(host, _)| !host.ends_with(':') && !text.ends_with(']'));
-    let (host, port) = match text.rsplit_once(':') {
-        Some((host, port)) if has_port => (host, port.parse().map_err(|_| BadServer::Authority)?),
-        _ => (text, default_port),
-    };
-    let refused = |c: char| c.is_whitespace() || c.is_control() || matches!(c, '/' | '?' | '#' | '@');
-    if host.is_empty() || host.contains(refused) || port == 0 {
+fn service(text: &str, is_encrypted: bool) -> Result<Server, BadServer> {
+    let is_plain =
+        |url: &Url| url.username().is_empty() && url.password().is_none() && url.fragment().is_none();
+    let url = Url::parse(text).ok().filter(is_plain).ok_or(BadServer::Authority)?;
+    let (Some(host), Some(port @ 1..)) = (url.host_str(), url.port_or_known_default()) else {
         return Err(BadServer::Authority);
-    }
-    Ok(format!("{host}:{port}"))
+    };
+    let encryption = match Encryption::from_query(url.query().unwrap_or_default()) {
+        parameters if is_encrypted => Some(parameters.map_err(encryption)?),
+        parameters if parameters == Ok(Encryption::default()) => None,
+        _ => return Err(BadServer::NotEncrypted),
+    };
+    let prefix = url.path().trim_end_matches('/').to_owned();
+    Ok(Server::Service { authority: format!("{host}:{port}"), prefix, encryption, token: None })
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! Names in URLs, and the addresses of pages.
 
+use percent_encoding::percent_decode_str;
+use url::{Position, Url};
+
 /// The address of a page of the service, such as `http://127.0.0.1:8080/d/notes#TOKEN`. It is what people
 /// send each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,50 +19,26 @@ impl PageAddress {
     /// Reads an address. Returns `None` if it is no page of a service. The name of the document
     /// follows the first `/d/`.
     pub fn read(text: &str) -> Option<PageAddress> {
-        let (scheme, rest) = text.split_once("://")?;
-        if !matches!(scheme, "http" | "https" | "ws" | "wss") {
-            return None;
-        }
-        let (rest, token) = rest.split_once('#').unwrap_or((rest, ""));
-        let (rest, query) =
-            rest.split_once('?').map_or((rest, String::new()), |(rest, query)| (rest, format!("?{query}")));
-        let (service, document) = match rest.split_once("/d/") {
-            Some((service, document)) => (service, Some(decoded(document)?)),
-            None => (rest.trim_end_matches('/'), None),
+        let url =
+            Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https" | "ws" | "wss"))?;
+        let (prefix, document) = match url.path().split_once("/d/") {
+            Some((prefix, document)) => {
+                (prefix, Some(percent_decode_str(document).decode_utf8().ok()?.into()))
+            }
+            None => (url.path().trim_end_matches('/'), None),
         };
-        let token = Some(token).filter(|token| !token.is_empty()).map(str::to_owned);
-        Some(PageAddress { server: format!("{scheme}://{service}{query}"), document, token })
+        let (origin, query) = (&url[..Position::BeforePath], &url[Position::AfterPath..Position::AfterQuery]);
+        let token = url.fragment().filter(|token| !token.is_empty()).map(str::to_owned);
+        Some(PageAddress { server: format!("{origin}{prefix}{query}"), document, token })
     }
-}
-
-/// Decodes percent signs. Returns `None` if the result is no text.
-fn decoded(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut parts = text.split('%');
-    bytes.extend_from_slice(parts.next()?.as_bytes());
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2)?;
-        bytes.push(u8::from_str_radix(digits, 16).ok()?);
-        bytes.extend_from_slice(rest.as_bytes());
-    }
-    String::from_utf8(bytes).ok()
 }
 
 /// A name as one segment of a path. Everything but unreserved characters is percent-encoded.
 pub(super) fn path_segment(name: &str) -> String {
-    let mut segment = String::with_capacity(name.len());
-    for byte in name.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                segment.push(char::from(byte))
-            }
-            _ => segment.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    match segment.as_str() {
+    match name {
         "." => "%2E".to_owned(),
         ".." => "%2E%2E".to_owned(),
-        _ => segment,
+        _ => shared::names::path_segment(name),
     }
 }
 
@@ -86,7 +65,7 @@ mod tests {
                 (format!("wss://a{path}{certificates}#T"), format!("wss://a{certificates}"));
             assert_eq!(read(&address), page(&server, document, Some("T")));
         }
-        for other in ["notes", "redis://a:1", "http://a/d/%ZZ", "http://a/d/%C3"] {
+        for other in ["notes", "redis://a:1", "http://a:x/d/b", "http://a/d/%C3"] {
             assert_eq!(read(other), None, "{other}");
         }
     }

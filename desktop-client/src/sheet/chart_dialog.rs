@@ -3,7 +3,7 @@
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_sheet::{Area, Chart, ChartChange, ChartKind, DataLayout, Position};
+use rustidocs_sheet::{CellRange, Chart, ChartChange, ChartKind, DataLayout, Position};
 use shared::limits::CHART_TITLE_CHARS_MAX;
 
 use crate::ui::dialogs::confirm_on_return;
@@ -24,7 +24,7 @@ pub fn kind_name(kind: ChartKind) -> &'static str {
 pub fn ask(
     window: &adw::ApplicationWindow,
     chart: &Chart,
-    area: Option<Area>,
+    range: Option<CellRange>,
     done: impl Fn(ChartChange) + 'static,
 ) {
     let kind = gtk::DropDown::from_strings(&ChartKind::ALL.map(kind_name));
@@ -37,7 +37,7 @@ pub fn ask(
     };
     let title = entry("Title", &chart.title);
     title.set_max_length(CHART_TITLE_CHARS_MAX as i32);
-    let before = area.map(area_name).unwrap_or_default();
+    let before = range.map(range_name).unwrap_or_default();
     let cells = entry("Cells, such as A1:C9", &before);
     let check = |label: &str, is_on| gtk::CheckButton::builder().label(label).active(is_on).build();
     let row = check("The first row has names", chart.layout.header_row);
@@ -72,7 +72,7 @@ pub fn ask(
         #[weak]
         dialog,
         move |cells| {
-            let is_usable = cells.text() == known || area_named(&cells.text()).is_some();
+            let is_usable = cells.text() == known || range_named(&cells.text()).is_some();
             dialog.set_response_enabled("change", is_usable);
         }
     ));
@@ -88,7 +88,7 @@ pub fn ask(
         done(ChartChange {
             kind: kind.filter(|kind| *kind != old_kind),
             title: Some(title).filter(|title| *title != old_title),
-            data: area_named(&cells.text()).filter(|_| cells.text() != before),
+            data: range_named(&cells.text()).filter(|_| cells.text() != before),
             layout: Some(layout).filter(|layout| *layout != old_layout),
             ..ChartChange::default()
         });
@@ -96,13 +96,13 @@ pub fn ask(
     dialog.present();
 }
 
-fn area_name(area: Area) -> String {
+fn range_name(range: CellRange) -> String {
     let cell = |row, col| Position { row, col }.name();
-    format!("{}:{}", cell(area.first_row, area.first_col), cell(area.last_row, area.last_col))
+    format!("{}:{}", cell(range.first_row, range.first_col), cell(range.last_row, range.last_col))
 }
 
 /// The cells with an address such as `A1:C9`.
-fn area_named(text: &str) -> Option<Area> {
+fn range_named(text: &str) -> Option<CellRange> {
     let (one, other) = text.split_once(':').unwrap_or((text, text));
-    Some(Area::between(Position::named(one.trim())?, Position::named(other.trim())?))
+    Some(CellRange::between(Position::named(one.trim())?, Position::named(other.trim())?))
 }

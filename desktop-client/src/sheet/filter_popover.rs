@@ -6,6 +6,7 @@ use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_calc::view::filter::{Choice, Choices};
+use rustidocs_editor::table_command::TypedCondition;
 use rustidocs_sheet::Condition;
 
 use super::grid::Grid;
@@ -29,15 +30,6 @@ pub(super) struct ColumnFilter {
     pub(super) editable: bool,
 }
 
-/// What the person chose. Limits are texts as they were typed.
-pub(super) enum Chosen {
-    Nothing,
-    Condition(Condition),
-    Greater(String),
-    Less(String),
-    Between(String, String),
-}
-
 /// The widgets that the person fills in.
 struct Form {
     kind: gtk::DropDown,
@@ -53,7 +45,7 @@ pub(super) fn open(
     grid: &Grid,
     at: gdk::Rectangle,
     column: &ColumnFilter,
-    done: impl Fn(Chosen, bool) -> bool + 'static,
+    done: impl Fn(Option<TypedCondition>, bool) -> bool + 'static,
 ) {
     let (kind, first, second): (gtk::DropDown, gtk::Entry, gtk::Entry) =
         (named("Condition"), named("Value"), named("Greatest value"));
@@ -170,16 +162,16 @@ fn kind_of(condition: Option<&Condition>) -> u32 {
 }
 
 impl Form {
-    fn chosen(&self) -> Chosen {
+    fn chosen(&self) -> Option<TypedCondition> {
         let [first, second] = self.limits.each_ref().map(|entry| entry.text().trim().to_owned());
         match self.kind.selected() {
-            1 if first.is_empty() => Chosen::Nothing,
-            1 => Chosen::Condition(Condition::Contains(first)),
-            2 => Chosen::Greater(first),
-            3 => Chosen::Less(first),
-            4 => Chosen::Between(first, second),
-            5 => Chosen::Condition(Condition::Empty),
-            6 => Chosen::Condition(Condition::Filled),
+            1 if first.is_empty() => None,
+            1 => Some(TypedCondition::Contains(first)),
+            2 => Some(TypedCondition::Greater(first)),
+            3 => Some(TypedCondition::Less(first)),
+            4 => Some(TypedCondition::Between(first, second)),
+            5 => Some(TypedCondition::Empty),
+            6 => Some(TypedCondition::Filled),
             _ => {
                 let with = |active: bool| {
                     let values = self.values.iter().filter(move |(button, _)| button.is_active() == active);
@@ -187,11 +179,11 @@ impl Form {
                 };
                 // Values that come later are shown, unless the person began with none.
                 if !self.all.is_active() {
-                    Chosen::Condition(Condition::Values(with(true)))
+                    Some(TypedCondition::Values(with(true)))
                 } else if self.values.iter().all(|(button, _)| button.is_active()) {
-                    Chosen::Nothing
+                    None
                 } else {
-                    Chosen::Condition(Condition::Except(with(false)))
+                    Some(TypedCondition::Except(with(false)))
                 }
             }
         }

@@ -8,7 +8,7 @@ use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_calc::Calculator;
+use rustidocs_calc::EvaluatorClient;
 use rustidocs_sheet::SheetId;
 
 pub(crate) use super::binding::SheetContent;
@@ -92,16 +92,16 @@ impl Component for SheetPage {
         root.append(parts.tabs.widget());
 
         let notes = sender.command_sender().clone();
-        let calculator = Calculator::spawn(move || {
+        let evaluator = EvaluatorClient::spawn(move || {
             let _ = notes.send(SheetEvent::Computed);
         });
-        if let Err(error) = &calculator {
+        if let Err(error) = &evaluator {
             tracing::error!(%error, "no thread for the calculator");
             let _ = sender.output(PageOutput::Notice("Formulas cannot be computed right now.".into()));
         }
         let notes = sender.command_sender().clone();
         let binding =
-            Binding::new(parts, init.replica, Outgoing::new(init.handle), calculator.ok(), move |note| {
+            Binding::new(parts, init.replica, Outgoing::new(init.handle), evaluator.ok(), move |note| {
                 let _ = notes.send(SheetEvent::Binding(note));
             });
         binding.lay_charts_on(&cells);
@@ -153,7 +153,7 @@ impl Component for SheetPage {
             SheetEvent::Sum => {
                 let _ = sender.output(PageOutput::Summary(self.binding.summary()));
             }
-            SheetEvent::Wait => self.notice.update(self.binding.is_away()),
+            SheetEvent::Wait => self.notice.update(self.binding.is_busy()),
             SheetEvent::Binding(BindingEvent::Busy(true)) => wait_soon(&sender),
             SheetEvent::Binding(BindingEvent::Busy(false)) => self.tell_ready(&sender),
             SheetEvent::Binding(BindingEvent::Changed) => {
@@ -189,7 +189,7 @@ impl SheetPage {
     /// Tells the window if the person sees the document.
     fn tell_ready(&self, sender: &ComponentSender<Self>) {
         if self.has_arrived && !self.binding.is_opening() {
-            if !self.binding.is_away() {
+            if !self.binding.is_busy() {
                 self.notice.opened();
             }
             let _ = sender.output(PageOutput::TakesKeys);

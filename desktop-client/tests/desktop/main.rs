@@ -28,6 +28,7 @@ mod invoice;
 mod kills;
 mod other_editors;
 mod outages;
+mod parity;
 mod sharing;
 mod sheets;
 mod sight;

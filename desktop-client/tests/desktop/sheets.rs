@@ -1,7 +1,7 @@
 //! People who fill one sheet.
 
 use rustidocs_sheet::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Area, Position, SheetDocument};
+use rustidocs_sheet::{CellRange, Position, SheetDocument};
 use shared::protocol::Message;
 use shared::testing::wait;
 use tokio_tungstenite::tungstenite;
@@ -83,8 +83,8 @@ fn who_wrote_a_sum_offline_is_told_of_a_sort_when_they_open_the_sheet_again() {
 
     let mut ben = SheetDocument::new(7).unwrap();
     let typed = ben.type_into(FIRST_SHEET, Position::default(), "sorted").unwrap();
-    let rows = Area { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
-    let sorted = ben.arrange_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap();
+    let rows = CellRange { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
+    let sorted = ben.sort_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap();
     let (mut socket, _) =
         tungstenite::connect(format!("ws://{}/ws/budget", desktop.service.address())).unwrap();
     for update in typed.updates.iter().chain(&sorted.updates) {

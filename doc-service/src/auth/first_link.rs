@@ -4,8 +4,8 @@ use std::io::{IsTerminal, Write, stdout};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::address;
+use super::claims::{Claims, Identity, Role, Scope};
 use super::gate::{Auth, now_s};
-use super::grant::{Grant, Identity, Role, Scope};
 
 /// Time for which the link is valid, seconds: 30 days.
 const VALID_S: u64 = 30 * 24 * 3_600;
@@ -30,15 +30,15 @@ pub fn print(auth: &Auth, listen: SocketAddr, encrypted: bool) {
 
 fn link(auth: &Auth, listen: SocketAddr, encrypted: bool) -> Option<String> {
     let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
-    let grant = Grant { scope, role, identity, expires: Some(now_s() + VALID_S), link: None };
-    let path = address::path(None, &auth.sign(&grant)?);
+    let claims = Claims { scope, role, identity, expires: Some(now_s() + VALID_S), link: None };
+    let path = address::path(None, &auth.sign(&claims)?);
     let scheme = if encrypted { "https" } else { "http" };
     Some(format!("{scheme}://{}{path}", host(auth, listen)))
 }
 
 /// The name of the service, or an address where this machine reaches it.
 fn host(auth: &Auth, listen: SocketAddr) -> String {
-    if let Some(host) = auth.pages.hosts.first() {
+    if let Some(host) = auth.allowed_origins.hosts.first() {
         return host.clone();
     }
     let here = if listen.ip().is_unspecified() { IpAddr::V4(Ipv4Addr::LOCALHOST) } else { listen.ip() };

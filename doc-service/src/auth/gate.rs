@@ -10,10 +10,10 @@ use shared::names::DocumentId;
 use shared::rt::time::now_ms;
 use tokio::sync::broadcast;
 
-use super::grant::{BadToken, Grant, Role, Scope};
+use super::allowed_origins::AllowedOrigins;
+use super::claims::{BadToken, Claims, Role, Scope};
 use super::keys::Keys;
 use super::links::{Link, Links};
-use super::pages::Pages;
 use super::quota::Quotas;
 use crate::announce;
 use crate::outbox::CloseReason;
@@ -22,7 +22,7 @@ use crate::outbox::CloseReason;
 #[derive(Debug)]
 pub struct Auth {
     /// The pages that may use the service.
-    pub pages: Pages,
+    pub allowed_origins: AllowedOrigins,
     /// The links to documents.
     pub links: Links,
     /// What each person uses at the same time.
@@ -67,40 +67,53 @@ pub enum Listed {
 
 impl Auth {
     /// Makes the gate of a service. Without keys, everybody may do everything.
-    pub fn new(client: Client, keys: Option<Keys>, pages: Pages) -> Auth {
+    pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
         let (changes, _) = broadcast::channel(LINK_CHANGES_MAX);
         let (links, catalog) = (Links::new(client.clone()), Catalog::new(client.clone()));
-        Auth { pages, links, quotas: Arc::default(), keys, client, catalog, changes }
+        Auth { allowed_origins, links, quotas: Arc::default(), keys, client, catalog, changes }
     }
 
     /// Returns the rights of whoever sent this token.
-    pub fn enter(&self, token: Option<&str>) -> Result<Grant, Denied> {
-        let Some(keys) = &self.keys else { return Ok(Grant::of_everybody()) };
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Token`] if the service needs a token, and it is missing or fails [`Keys::check`].
+    pub fn enter(&self, token: Option<&str>) -> Result<Claims, Denied> {
+        let Some(keys) = &self.keys else { return Ok(Claims::of_everybody()) };
         let token = token.filter(|token| !token.is_empty()).ok_or(BadToken::Missing)?;
         Ok(keys.check(token, now_s())?)
     }
 
     /// Checks that a token is no link that has been revoked.
-    pub async fn check_link(&self, grant: &Grant) -> Result<(), Denied> {
-        match (&grant.scope, &grant.link) {
-            (Scope::Document(own), Some(_)) => self.role(grant, own).await.map(drop),
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Token`] if the link is revoked or expired, [`Denied::Away`] if the cluster cannot be asked.
+    pub async fn check_link(&self, claims: &Claims) -> Result<(), Denied> {
+        match (&claims.scope, &claims.link) {
+            (Scope::Document(own), Some(_)) => self.role(claims, own).await.map(drop),
             _ => Ok(()),
         }
     }
 
     /// Returns the role in a document, if there is one.
-    pub async fn role(&self, grant: &Grant, document: &DocumentId) -> Result<Role, Denied> {
-        if grant.is_over(now_s()) {
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Elsewhere`] if the token is not for this document, [`Denied::Token`] if it is expired or
+    /// revoked, [`Denied::Away`] if the cluster cannot be asked.
+    pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<Role, Denied> {
+        if claims.is_over(now_s()) {
             return Err(BadToken::Expired.into());
         }
-        match (&grant.scope, &grant.link) {
-            (Scope::Everything, _) => Ok(grant.role),
+        match (&claims.scope, &claims.link) {
+            (Scope::Everything, _) => Ok(claims.role),
             (Scope::Workspace(workspace), _) => match self.catalog.find(document).await? {
-                Found::Document(meta) if meta.workspace == *workspace => Ok(grant.role),
+                Found::Document(meta) if meta.workspace == *workspace => Ok(claims.role),
                 _ => Err(Denied::Elsewhere),
             },
             (Scope::Document(own), _) if own != document => Err(Denied::Elsewhere),
-            (Scope::Document(_), None) => Ok(grant.role),
+            (Scope::Document(_), None) => Ok(claims.role),
             // The cluster knows the current role of a link.
             (Scope::Document(_), Some(link)) => {
                 Ok(self.links.find(document, link).await?.ok_or(BadToken::Revoked)?.role)
@@ -109,36 +122,51 @@ impl Auth {
     }
 
     /// Checks that somebody has at least this role in a document.
-    pub async fn allow(&self, grant: &Grant, document: &DocumentId, needed: Role) -> Result<(), Denied> {
-        enough(self.role(grant, document).await?, needed)
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Role`] if the role is too low, and the errors of [`Self::role`].
+    pub async fn allow(&self, claims: &Claims, document: &DocumentId, needed: Role) -> Result<(), Denied> {
+        enough(self.role(claims, document).await?, needed)
     }
 
     /// Checks that somebody has at least this role in everything.
-    pub fn allow_everywhere(&self, grant: &Grant, needed: Role) -> Result<(), Denied> {
-        match grant.scope {
-            Scope::Everything => enough(grant.role, needed),
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Elsewhere`] if the token is for one workspace or document, [`Denied::Role`] if the role is
+    /// too low.
+    pub fn allow_everywhere(&self, claims: &Claims, needed: Role) -> Result<(), Denied> {
+        match claims.scope {
+            Scope::Everything => enough(claims.role, needed),
             _ => Err(Denied::Elsewhere),
         }
     }
 
     /// Checks that somebody may create a document. Returns its workspace.
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Elsewhere`] if the token is for another workspace or document, [`Denied::Role`] if it may
+    /// not write, [`Denied::ChosenId`] if a token for a workspace names an id. A token for a document can
+    /// also fail as in [`Self::role`].
     pub async fn may_create(
         &self,
-        grant: &Grant,
+        claims: &Claims,
         id: Option<&str>,
         workspace: Option<String>,
     ) -> Result<Option<String>, Denied> {
-        match &grant.scope {
+        match &claims.scope {
             Scope::Everything => {
-                enough(grant.role, Role::Write)?;
+                enough(claims.role, Role::Write)?;
                 Ok(workspace)
             }
             Scope::Workspace(own) if workspace.as_ref().is_none_or(|workspace| workspace == own) => {
-                enough(grant.role, Role::Write)?;
+                enough(claims.role, Role::Write)?;
                 if id.is_some() { Err(Denied::ChosenId) } else { Ok(Some(own.clone())) }
             }
             Scope::Document(own) if id == Some(own.as_str()) && workspace.is_none() => {
-                self.allow(grant, own, Role::Write).await?;
+                self.allow(claims, own, Role::Write).await?;
                 Ok(None)
             }
             Scope::Workspace(_) | Scope::Document(_) => Err(Denied::Elsewhere),
@@ -146,32 +174,41 @@ impl Auth {
     }
 
     /// Returns the documents that somebody may see of a workspace.
-    pub async fn listed(&self, grant: &Grant, workspace: Option<String>) -> Result<Listed, Denied> {
-        match &grant.scope {
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Elsewhere`] if the token is not for this workspace. A token for a document can also fail as
+    /// in [`Self::role`].
+    pub async fn listed(&self, claims: &Claims, workspace: Option<String>) -> Result<Listed, Denied> {
+        match &claims.scope {
             Scope::Everything => Ok(Listed::Workspace(workspace)),
             Scope::Workspace(own) if workspace.as_ref().is_none_or(|workspace| workspace == own) => {
                 Ok(Listed::Workspace(Some(own.clone())))
             }
             Scope::Document(own) if workspace.is_none() => {
-                self.allow(grant, own, Role::Read).await?;
+                self.allow(claims, own, Role::Read).await?;
                 Ok(Listed::Document(own.clone()))
             }
             Scope::Workspace(_) | Scope::Document(_) => Err(Denied::Elsewhere),
         }
     }
 
-    /// Returns the role in the list of documents. A token for one document has none.
-    pub fn role_in_list(&self, grant: &Grant) -> Result<Role, Denied> {
-        match grant.scope {
-            Scope::Everything | Scope::Workspace(_) => Ok(grant.role),
+    /// Returns the role in the list of documents.
+    ///
+    /// # Errors
+    ///
+    /// [`Denied::Elsewhere`] if the token is for one document.
+    pub fn role_in_list(&self, claims: &Claims) -> Result<Role, Denied> {
+        match claims.scope {
+            Scope::Everything | Scope::Workspace(_) => Ok(claims.role),
             Scope::Document(_) => Err(Denied::Elsewhere),
         }
     }
 
     /// Returns the right of somebody with this role in a document, as the client is told.
-    pub fn access(&self, grant: &Grant, role: Role) -> Access {
-        let name = grant.identity.as_ref().and_then(|identity| identity.name.clone());
-        Access { role, name, expires: grant.expires, links: role == Role::Admin && self.has_links() }
+    pub fn access(&self, claims: &Claims, role: Role) -> Access {
+        let name = claims.identity.as_ref().and_then(|identity| identity.name.clone());
+        Access { role, name, expires: claims.expires, links: role == Role::Admin && self.has_links() }
     }
 
     /// Returns true if links can be made here: the service has a secret.
@@ -180,11 +217,15 @@ impl Auth {
     }
 
     /// Signs a token. Returns `None` without a secret.
-    pub fn sign(&self, grant: &Grant) -> Option<String> {
-        self.keys.as_ref()?.sign(grant)
+    pub fn sign(&self, claims: &Claims) -> Option<String> {
+        self.keys.as_ref()?.sign(claims)
     }
 
     /// Gives everybody who has a link another role. Returns `None` if there is no such link.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn change_link(
         &self,
         document: &DocumentId,
@@ -197,6 +238,10 @@ impl Auth {
     }
 
     /// Revokes a link. Returns false if there is no such link.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let is_removed = self.links.remove(document, id).await?;
         self.announce(document).await;

@@ -13,7 +13,7 @@ use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, deco
 use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
 use shared::rt::{fs, rng};
 
-use super::grant::{BadToken, Claims, Grant};
+use super::claims::{BadToken, Claims, RawClaims};
 use super::signature;
 use crate::config::RightsSettings;
 
@@ -60,6 +60,11 @@ pub enum BadKey {
 impl Keys {
     /// Reads the keys. Returns `None` if the settings name none. Makes the secret if its file is missing, and
     /// then calls `made`.
+    ///
+    /// # Errors
+    ///
+    /// [`BadKey::File`] if a file cannot be read or made, [`BadKey::Short`] if the secret is too short,
+    /// [`BadKey::Public`] if the public key is not an Ed25519 key.
     pub fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
         if settings.secret_file.is_none() && settings.public_key.is_none() {
             return Ok(None);
@@ -78,6 +83,11 @@ impl Keys {
     }
 
     /// Reads a secret that exists.
+    ///
+    /// # Errors
+    ///
+    /// [`BadKey::File`] if the file cannot be read, [`BadKey::Short`] if the secret has fewer than
+    /// [`TOKEN_SECRET_BYTES_MIN`] bytes.
     pub fn of_secret_file(path: &Path) -> Result<Keys, BadKey> {
         let text = fs::read(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
         let secret = text.trim_ascii();
@@ -102,13 +112,19 @@ impl Keys {
     }
 
     /// Signs a token. Returns `None` without a secret.
-    pub fn sign(&self, grant: &Grant) -> Option<String> {
+    pub fn sign(&self, claims: &Claims) -> Option<String> {
         let secret = self.secret.as_ref()?;
-        encode(&Header::new(Algorithm::HS256), &grant.claims(), &secret.signs).ok()
+        encode(&Header::new(Algorithm::HS256), &claims.raw_claims(), &secret.signs).ok()
     }
 
     /// Checks a token, and returns the rights that it gives.
-    pub fn check(&self, token: &str, now_s: u64) -> Result<Grant, BadToken> {
+    ///
+    /// # Errors
+    ///
+    /// [`BadToken::Malformed`] if it is too long or not a JWT, [`BadToken::Algorithm`] if there is no key for
+    /// it, [`BadToken::Signature`] if the signature is wrong. Also for a wrong audience, and the errors of
+    /// [`Claims::read`].
+    pub fn check(&self, token: &str, now_s: u64) -> Result<Claims, BadToken> {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(BadToken::Malformed);
         }
@@ -124,19 +140,19 @@ impl Keys {
             _ => None,
         };
         let mut validation = Validation::new(head.alg);
-        // `Grant::read` checks the times, by the clock of `shared::rt`.
+        // `Claims::read` checks the times, by the clock of `shared::rt`.
         validation.validate_exp = false;
         validation.required_spec_claims.clear();
         validation.set_audience(&[AUDIENCE]);
-        let checked = decode::<Claims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
-        let claims = checked.map_err(|error| match error.kind() {
+        let checked = decode::<RawClaims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
+        let raw_claims = checked.map_err(|error| match error.kind() {
             ErrorKind::InvalidSignature => BadToken::Signature,
             ErrorKind::InvalidAudience | ErrorKind::InvalidClaimFormat(_) => {
                 BadToken::Claim("aud is not rustidocs")
             }
             _ => BadToken::Malformed,
         })?;
-        Grant::read(&claims.claims, now_s)
+        Claims::read(&raw_claims.claims, now_s)
     }
 }
 

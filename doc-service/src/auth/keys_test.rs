@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use shared::testing::TempFolder;
 
 use super::*;
-use crate::auth::grant::{Identity, Role, Scope};
+use crate::auth::claims::{Identity, Role, Scope};
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
 
@@ -14,8 +14,8 @@ fn part(value: &Value) -> String {
 }
 
 /// Makes a token with any head and any signature.
-fn token(head: &Value, claims: &Value, sign: impl FnOnce(&[u8]) -> Vec<u8>) -> String {
-    let message = format!("{}.{}", part(head), part(claims));
+fn token(head: &Value, raw_claims: &Value, sign: impl FnOnce(&[u8]) -> Vec<u8>) -> String {
+    let message = format!("{}.{}", part(head), part(raw_claims));
     let signature = URL_SAFE_NO_PAD.encode(sign(message.as_bytes()));
     format!("{message}.{signature}")
 }
@@ -43,9 +43,10 @@ fn keys() -> (Keys, Ed25519KeyPair, String) {
 #[test]
 fn tokens_of_both_keys_are_taken() {
     let (keys, pair, _) = keys();
-    let claims = json!({ "document": "notes", "role": "write", "aud": ["x", "rustidocs"] });
-    let shared = token(&json!({ "alg": "HS256", "typ": "JWT" }), &claims, hs256(SECRET.as_bytes()));
-    let signed = token(&json!({ "alg": "EdDSA" }), &claims, |message| pair.sign(message).as_ref().to_vec());
+    let raw_claims = json!({ "document": "notes", "role": "write", "aud": ["x", "rustidocs"] });
+    let shared = token(&json!({ "alg": "HS256", "typ": "JWT" }), &raw_claims, hs256(SECRET.as_bytes()));
+    let signed =
+        token(&json!({ "alg": "EdDSA" }), &raw_claims, |message| pair.sign(message).as_ref().to_vec());
     for token in [shared, signed] {
         assert_eq!(keys.check(&token, 0).unwrap().role, Role::Write, "{token}");
     }
@@ -54,18 +55,18 @@ fn tokens_of_both_keys_are_taken() {
 #[test]
 fn forged_tokens_are_refused() {
     let (keys, _, pem) = keys();
-    let claims = json!({ "everything": true, "role": "admin" });
+    let raw_claims = json!({ "everything": true, "role": "admin" });
     let pair = Ed25519KeyPair::from_seed_unchecked(&[8; 32]).unwrap();
-    let signed = |head: Value, secret: &[u8]| token(&head, &claims, hs256(secret));
+    let signed = |head: Value, secret: &[u8]| token(&head, &raw_claims, hs256(secret));
     let good = signed(json!({ "alg": "HS256" }), SECRET.as_bytes());
     assert!(keys.check(&good, 0).is_ok());
     let (message, signature) = good.rsplit_once('.').unwrap();
     let public = STANDARD.decode(pem.lines().nth(1).unwrap()).unwrap();
     let other = json!({ "everything": true, "role": "admin", "aud": "shop" });
     for (forged, why) in [
-        (token(&json!({ "alg": "none" }), &claims, |_| Vec::new()), BadToken::Algorithm),
-        (token(&json!({ "alg": "NONE" }), &claims, |_| Vec::new()), BadToken::Algorithm),
-        (token(&json!({ "typ": "JWT" }), &claims, |_| Vec::new()), BadToken::Algorithm),
+        (token(&json!({ "alg": "none" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
+        (token(&json!({ "alg": "NONE" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
+        (token(&json!({ "typ": "JWT" }), &raw_claims, |_| Vec::new()), BadToken::Algorithm),
         // The public key as a secret.
         (signed(json!({ "alg": "HS256" }), pem.as_bytes()), BadToken::Signature),
         (signed(json!({ "alg": "HS256" }), pem.trim().as_bytes()), BadToken::Signature),
@@ -77,7 +78,7 @@ fn forged_tokens_are_refused() {
         (signed(json!({ "alg": "HS256" }), b"another secret, as long as the first"), BadToken::Signature),
         (signed(json!({ "alg": "HS256", "crit": ["exp"] }), SECRET.as_bytes()), BadToken::Malformed),
         (
-            token(&json!({ "alg": "EdDSA" }), &claims, |message| pair.sign(message).as_ref().to_vec()),
+            token(&json!({ "alg": "EdDSA" }), &raw_claims, |message| pair.sign(message).as_ref().to_vec()),
             BadToken::Signature,
         ),
         (format!("{message}."), BadToken::Signature),
@@ -106,7 +107,7 @@ fn a_missing_secret_is_made_once_and_only_its_owner_reads_it() {
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
-    let token = first.sign(&Grant { scope, role, identity, expires: None, link: None }).unwrap();
+    let token = first.sign(&Claims { scope, role, identity, expires: None, link: None }).unwrap();
     let again = Keys::open(&settings, |_| made += 1).unwrap().unwrap();
     assert!(again.check(&token, 0).is_ok());
     assert_eq!(made, 1);

@@ -10,7 +10,7 @@ use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 use shared::rt::rng;
 
-use super::grant::Role;
+use super::claims::Role;
 
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +41,10 @@ impl Links {
     }
 
     /// Returns the links of a document, oldest first. Removes those whose time is over.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn list(&self, document: &DocumentId, now_s: u64) -> Result<Vec<Link>, ClientError> {
         let key = document.links_key();
         let fields =
@@ -58,12 +62,20 @@ impl Links {
     }
 
     /// Returns one link. A revoked link is not there.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<Link>, ClientError> {
         let found = self.client.call(Command::new("HGET").key(document.links_key()).arg(id)).await?;
         Ok(found.as_bytes().and_then(|link| read(id, link)))
     }
 
     /// Adds a link with a new id, or returns `None` if the document has too many. `link.id` does not matter.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn add(&self, document: &DocumentId, link: Link) -> Result<Option<Link>, ClientError> {
         if self.list(document, link.created).await?.len() >= DOCUMENT_LINKS_MAX {
             return Ok(None);
@@ -75,6 +87,10 @@ impl Links {
 
     /// Gives a link another role, and returns it. Returns `None` if it does not exist, also if it is revoked
     /// at the same time.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn change(
         &self,
         document: &DocumentId,
@@ -99,6 +115,10 @@ impl Links {
     }
 
     /// Removes a link. Returns false if there was none.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn remove(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let remove = Command::new("HDEL").key(document.links_key()).arg(id).idempotent();
         Ok(self.client.call(remove).await?.as_int() == Some(1))

@@ -6,32 +6,32 @@
 //! # Layout
 //!
 //! - [`gate`]: the decisions: who may do what with which document.
-//! - [`grant`]: the rights in a token. [`keys`]: reads and signs tokens; `signature` computes signatures.
-//! - [`links`]: links to documents, in the cluster. [`standing`]: the right of an open connection.
-//! - [`pages`]: pages that may use the service. [`quota`]: what one person may use at the same time.
-//!   [`places`]: places for long work, which everybody shares.
+//! - [`claims`]: the rights in a token. [`keys`]: reads and signs tokens; `signature` computes signatures.
+//! - [`links`]: links to documents, in the cluster. [`authorization`]: the right of an open connection.
+//! - [`allowed_origins`]: origins and hosts that may use the service. [`quota`]: what one person may use at
+//!   the same time. [`places`]: places for long work, which everybody shares.
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the link for the first person. [`address`]: the
 //!   form of a link. [`lifetime`]: times such as `7d`.
 
 pub mod address;
+pub mod allowed_origins;
+pub mod authorization;
+pub mod claims;
 pub mod command;
 pub mod first_link;
 pub mod gate;
-pub mod grant;
 pub mod keys;
 pub mod lifetime;
 pub mod links;
-pub mod pages;
 pub mod places;
 pub mod quota;
 mod signature;
-pub mod standing;
 
+pub use authorization::Authorization;
+pub use claims::{Claims, Identity, Role};
 pub use gate::{Auth, Denied};
-pub use grant::{Grant, Identity, Role};
 pub use keys::{BadKey, Keys};
 pub use places::{Place, Places};
-pub use standing::Standing;
 
 /// Rights of one open connection for its document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub struct Places {
     all: Arc<Semaphore>,
     per_person: usize,
-    /// The share of each [holder](super::Grant::holder) who has a place or waits for one.
+    /// The share of each [holder](super::Claims::holder) who has a place or waits for one.
     shares: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
 

@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 use shared::limits::{PERSON_CONNECTIONS_MAX, PERSON_SHEET_VIEWERS_MAX, PERSON_SHEETS_MAX};
 use shared::names::DocumentId;
 
-use super::grant::Grant;
+use super::claims::Claims;
 use crate::outbox::CloseReason;
 
-/// The use of the service by each [holder](Grant::holder) of a token.
+/// The use of the service by each [holder](Claims::holder) of a token.
 #[derive(Debug, Default)]
 pub struct Quotas {
     used: Mutex<HashMap<String, Used>>,
@@ -44,10 +44,10 @@ impl Quotas {
     /// The person uses too much.
     pub fn take(
         self: &Arc<Quotas>,
-        grant: &Grant,
+        claims: &Claims,
         sheet: Option<&DocumentId>,
     ) -> Result<QuotaPermit, CloseReason> {
-        let holder = grant.holder();
+        let holder = claims.holder();
         if let Some(holder) = &holder {
             let mut all = self.used.lock();
             let used = all.entry(holder.clone()).or_default();
@@ -98,12 +98,12 @@ impl Drop for QuotaPermit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::grant::{Identity, Role, Scope};
+    use super::super::claims::{Identity, Role, Scope};
     use super::*;
 
-    fn person(id: Option<&str>, name: &str) -> Grant {
+    fn person(id: Option<&str>, name: &str) -> Claims {
         let identity = Identity { name: Some(name.to_owned()), id: id.map(str::to_owned) };
-        Grant {
+        Claims {
             scope: Scope::Everything,
             role: Role::Write,
             identity: Some(identity),
@@ -121,8 +121,8 @@ mod tests {
         let quotas = Arc::new(Quotas::default());
         let (ana, ben) = (person(Some("ana"), "Ana"), person(None, "Ben"));
         let again = person(Some("ana"), "Ana with another token");
-        let refused = |grant: &Grant, sheet: Option<&DocumentId>, what: &str| {
-            let refused = quotas.take(grant, sheet).unwrap_err();
+        let refused = |claims: &Claims, sheet: Option<&DocumentId>, what: &str| {
+            let refused = quotas.take(claims, sheet).unwrap_err();
             assert!(refused.words().starts_with(&format!("too many {what} with your link")), "{refused}");
         };
         let mut permits: Vec<_> =
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn without_tokens_there_are_no_persons_to_tell_apart() {
         let quotas = Arc::new(Quotas::default());
-        let everybody = Grant::of_everybody();
+        let everybody = Claims::of_everybody();
         let permits: Vec<_> = (0..=PERSON_CONNECTIONS_MAX).map(|_| quotas.take(&everybody, None)).collect();
         assert!(permits.iter().all(Result::is_ok));
     }

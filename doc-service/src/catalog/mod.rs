@@ -47,6 +47,11 @@ impl Catalog {
     }
 
     /// Creates a document. If a document with this id was deleted, its deletion mark is removed.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Refused`] if the kind, id, title or workspace is invalid, [`CatalogError::Exists`] if
+    /// the id is in use, [`CatalogError::Cluster`] if the cluster fails.
     pub async fn create(&self, new: NewDocument) -> Result<Meta, CatalogError> {
         let kind: Kind = new.kind.parse().map_err(CatalogError::refused)?;
         let id = match new.id {
@@ -59,12 +64,31 @@ impl Catalog {
         created.ok_or(CatalogError::Exists(id))
     }
 
+    /// Gives a text that nobody has created its metadata, unless it has some by now.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn adopt(&self, id: &DocumentId) -> Result<(), CatalogError> {
+        let Meta { kind, title, workspace, .. } = Meta::of_unknown(id, 0);
+        Ok(self.documents.create(id, kind, &title, &workspace).await.map(drop)?)
+    }
+
     /// Looks up a document, which may be deleted or missing.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Cluster`] if the cluster cannot be reached or refuses the command.
     pub async fn find(&self, id: &DocumentId) -> Result<Found, CatalogError> {
         Ok(self.documents.find(id).await?)
     }
 
     /// Looks up a document that must exist.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
+    /// cluster fails.
     pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
         match self.find(id).await? {
             Found::Document(meta) => Ok(meta),
@@ -73,6 +97,11 @@ impl Catalog {
     }
 
     /// Lists the documents of a workspace that a search finds, last changed first.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Refused`] if the name of the workspace is invalid, [`CatalogError::Cluster`] if the
+    /// cluster fails.
     pub async fn list(
         &self,
         workspace_name: Option<String>,
@@ -81,26 +110,42 @@ impl Catalog {
         limit: Option<usize>,
     ) -> Result<Vec<Meta>, CatalogError> {
         let workspace = workspace(workspace_name)?;
-        let limit = limit.unwrap_or(DOCUMENTS_LISTED_MAX).min(DOCUMENTS_LISTED_MAX);
+        let limit = limit.unwrap_or(DOCUMENTS_LISTED_MAX);
+        if limit > DOCUMENTS_LISTED_MAX {
+            let why = format!("a limit is at most {DOCUMENTS_LISTED_MAX}: get the others with an offset");
+            return Err(CatalogError::Refused(why));
+        }
         Ok(self.documents.search(&workspace, search, offset, limit).await?)
     }
 
     /// Gives a document a new title.
-    pub async fn rename(&self, id: &DocumentId, new_title: String) -> Result<Meta, CatalogError> {
-        let mut meta = self.info(id).await?;
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Refused`] if the
+    /// title is invalid, [`CatalogError::Cluster`] if the cluster fails.
+    pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         meta.title = title(new_title)?;
-        self.documents.rename(id, &meta.title).await?;
+        self.documents.rename(&meta.id, &meta.title).await?;
         Ok(meta)
     }
 
     /// Deletes a document. The cluster remembers the deletion for a while, so that services that still have
     /// the document open do not bring it back.
-    pub async fn delete(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        let meta = self.info(id).await?;
-        Ok(self.documents.delete(id, &meta.workspace).await?)
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
+    /// cluster fails.
+    pub async fn delete(&self, meta: &Meta) -> Result<(), CatalogError> {
+        Ok(self.documents.delete(&meta.id, &meta.workspace).await?)
     }
 
     /// Adds a document to the list of its workspace, or updates its time there.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Cluster`] if the cluster cannot be reached or refuses the command.
     pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), CatalogError> {
         Ok(self.documents.list_as(id, workspace, time_ms).await?)
     }

@@ -4,21 +4,26 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use super::BadSettings;
-use crate::auth::pages::{self, Pages};
+use crate::auth::allowed_origins::{self, AllowedOrigins};
 
 /// File of the secret in the folder of the documents.
 pub const SECRET_FILE: &str = "secret";
 
-/// Values from the command line.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, clap::Args)]
+#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
 pub struct RightsFlags {
-    /// `--secret-file`
+    /// The secret that signs tokens, made at the first start if it is missing. It is needed where other
+    /// machines reach the service. Default with --data, and without --public-key: DIR/secret
+    #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
     pub secret_file: Option<String>,
-    /// `--public-key`
+    /// The public key (PEM) of a program that signs tokens
+    #[arg(long, env = "RUSTIDOCS_PUBLIC_KEY", value_name = "FILE")]
     pub public_key: Option<String>,
-    /// `--allow-origin`, each one
+    /// Pages that may use the service besides its own, such as `https://app.example`
+    #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
-    /// `--allow-host`, each one
+    /// Names of this service besides localhost, such as docs.example
+    #[arg(long, env = "RUSTIDOCS_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
     pub allow_host: Vec<String>,
 }
 
@@ -30,25 +35,17 @@ pub struct RightsSettings {
     /// File with the public key of a program that signs tokens.
     pub public_key: Option<PathBuf>,
     /// The pages that may use the service.
-    pub pages: Pages,
-}
-
-impl RightsFlags {
-    /// Sets the value of a flag.
-    pub fn set(&mut self, name: &str, value: String) {
-        let several = || value.split(',').map(str::to_owned);
-        match name {
-            "--allow-origin" => self.allow_origin.extend(several()),
-            "--allow-host" => self.allow_host.extend(several()),
-            "--public-key" => self.public_key = Some(value),
-            _ => self.secret_file = Some(value),
-        }
-    }
+    pub allowed_origins: AllowedOrigins,
 }
 
 impl RightsSettings {
     /// Checks the flags of a service that listens on this address. `data` is the folder of its documents. If
     /// people need tokens, and no key is named, the secret lies there.
+    ///
+    /// # Errors
+    ///
+    /// [`BadSettings`] if an allowed origin or host is malformed, or if people need tokens and there is
+    /// neither a key nor a data folder.
     pub fn new(
         flags: RightsFlags,
         listen: SocketAddr,
@@ -74,7 +71,7 @@ impl RightsSettings {
             return Err(bad(name, &value, why.to_owned()));
         }
         let origin = |text: &String| {
-            pages::origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
+            allowed_origins::origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
         };
         let origins = flags.allow_origin.iter().map(origin).collect::<Result<_, _>>()?;
         let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '@', ' ']);
@@ -85,8 +82,8 @@ impl RightsSettings {
                 "a name is HOST or HOST:PORT, such as docs.example".into(),
             ));
         }
-        let pages = Pages { origins, hosts: flags.allow_host, checks_host: is_open };
-        Ok(RightsSettings { secret_file, public_key, pages })
+        let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
+        Ok(RightsSettings { secret_file, public_key, allowed_origins })
     }
 }
 
@@ -102,12 +99,12 @@ mod tests {
     #[test]
     fn only_loopback_is_open_to_everybody() {
         for listen in ["127.0.0.1:80", "127.9.9.9:80", "[::1]:80", "[::ffff:127.0.0.1]:80"] {
-            assert!(settings(listen, None).unwrap().pages.checks_host, "{listen}");
+            assert!(settings(listen, None).unwrap().allowed_origins.checks_host, "{listen}");
         }
         for listen in ["0.0.0.0:80", "10.0.0.1:80", "[::]:80", "[fe80::1]:80"] {
             let refused = settings(listen, None).unwrap_err().to_string();
             assert!(refused.contains(listen) && refused.contains("--secret-file FILE"), "{refused}");
-            assert!(!settings(listen, Some("secret")).unwrap().pages.checks_host);
+            assert!(!settings(listen, Some("secret")).unwrap().allowed_origins.checks_host);
         }
     }
 
@@ -130,19 +127,22 @@ mod tests {
 
     #[test]
     fn origins_and_names_are_checked() {
-        let mut flags = RightsFlags::default();
-        flags.set("--allow-origin", "https://a.example/,http://localhost:5173".into());
-        flags.set("--allow-host", "docs.example".into());
+        let mut flags = RightsFlags {
+            allow_origin: vec!["https://a.example/".into(), "http://localhost:5173".into()],
+            allow_host: vec!["docs.example".into()],
+            ..RightsFlags::default()
+        };
         let new = |flags| RightsSettings::new(flags, ([127, 0, 0, 1], 0).into(), None);
         let refused = new(flags.clone()).unwrap_err().to_string();
         assert!(refused.contains("docs.example") && refused.contains("--secret-file FILE"), "{refused}");
-        flags.set("--secret-file", "secret".into());
-        let pages = new(flags.clone()).unwrap().pages;
-        assert_eq!(pages.origins, ["https://a.example", "http://localhost:5173"]);
-        assert_eq!(pages.hosts, ["docs.example"]);
+        flags.secret_file = Some("secret".into());
+        let allowed_origins = new(flags.clone()).unwrap().allowed_origins;
+        assert_eq!(allowed_origins.origins, ["https://a.example", "http://localhost:5173"]);
+        assert_eq!(allowed_origins.hosts, ["docs.example"]);
         for (name, value) in [("--allow-origin", "*"), ("--allow-host", "http://docs.example")] {
             let mut flags = flags.clone();
-            flags.set(name, value.into());
+            let list = if name == "--allow-host" { &mut flags.allow_host } else { &mut flags.allow_origin };
+            list.push(value.into());
             let refused = new(flags).unwrap_err().to_string();
             assert!(refused.contains(name), "{refused}");
         }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use humantime::format_duration;
 use shared::client::config::BadUrl;
 use shared::client::{ClientConfig, Encryption};
 use shared::rt::time::Duration;
@@ -51,20 +52,28 @@ pub struct BadSettings {
     pub(super) why: String,
 }
 
+/// The cluster without `--data` and `--cluster`. `cargo xtask run` starts one there.
+const CLUSTER: &str = "redis://127.0.0.1:7000";
+
 const SAVE_EVERY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(3_600));
 const IDLE_AFTER: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(86_400));
 
 impl Settings {
-    /// Parses the command line. `environment_password` is used if `--password` is missing.
-    pub fn new(flags: Flags, environment_password: Option<String>) -> Result<Settings, BadSettings> {
+    /// Checks the values of the command line.
+    ///
+    /// # Errors
+    ///
+    /// A value cannot be read or is out of its bounds, or two values contradict each other.
+    pub fn new(flags: Flags) -> Result<Settings, BadSettings> {
         let listen: SocketAddr = flags.listen.parse().map_err(|_| BadSettings {
             name: "--listen",
             value: flags.listen.clone(),
             why: "an address is IP:PORT, such as 127.0.0.1:8080".into(),
         })?;
-        let mut cluster = cluster(&flags.cluster)?;
+        let is_default = flags.data.is_none() && flags.cluster.is_empty();
+        let mut cluster = cluster(&if is_default { vec![CLUSTER.to_owned()] } else { flags.cluster })?;
         cluster.username = flags.username.or(cluster.username);
-        cluster.password = flags.password.or(environment_password).or(cluster.password);
+        cluster.password = flags.password.or(cluster.password);
         let tls = match (flags.tls_cert, flags.tls_key) {
             (None, None) => None,
             (Some(certificate), Some(key)) => {
@@ -144,27 +153,20 @@ fn duration(
     (least, most): (Duration, Duration),
 ) -> Result<Duration, BadSettings> {
     let bad = |why: &str| BadSettings { name, value: text.to_owned(), why: why.to_owned() };
-    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| bad("a time is a number and a unit, such as 3s"))?;
-    let ms = match unit {
-        "ms" => Some(number),
-        "s" => number.checked_mul(1_000),
-        "m" => number.checked_mul(60_000),
-        "h" => number.checked_mul(3_600_000),
-        _ => return Err(bad("the unit of a time is ms, s, m or h")),
-    };
-    ms.map(Duration::from_millis)
-        .filter(|time| (least..=most).contains(time))
-        .ok_or(bad("the time is out of bounds"))
+    let time =
+        humantime::parse_duration(text).map_err(|_| bad("a time is a number and a unit, such as 3s"))?;
+    let bounds = || format!("it must be from {} to {}", format_duration(least), format_duration(most));
+    Some(time).filter(|time| (least..=most).contains(time)).ok_or_else(|| bad(&bounds()))
 }
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+
     use super::*;
 
     fn settings(line: &str) -> Result<Settings, BadSettings> {
-        Settings::new(Flags::parse(line.split_whitespace().map(str::to_owned)).unwrap(), None)
+        Settings::new(Flags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap())
     }
 
     #[test]
@@ -195,12 +197,9 @@ mod tests {
     }
 
     #[test]
-    fn what_was_typed_beats_the_environment_and_the_url() {
-        let flags = |line: &str| Flags::parse(line.split_whitespace().map(str::to_owned)).unwrap();
-        let from =
-            |line| Settings::new(flags(line), Some("environment".into())).unwrap().cluster.password.unwrap();
-        assert_eq!(from("--cluster redis://:url@a:1 --password typed"), "typed");
-        assert_eq!(from("--cluster redis://:url@a:1"), "environment");
+    fn a_typed_password_beats_that_of_the_url() {
+        let password = settings("--cluster redis://:url@a:1 --password -typed").unwrap().cluster.password;
+        assert_eq!(password.as_deref(), Some("-typed"));
     }
 
     #[test]
@@ -218,6 +217,10 @@ mod tests {
             "--save-every 0ms",
             "--save-every 99999999999999999h",
             "--idle-after 25h",
+            "--memory 2",
+            "--memory 15M",
+            "--memory 1.5G",
+            "--memory 99999999999999G",
         ] {
             assert!(settings(bad).is_err(), "{bad}");
         }

@@ -12,14 +12,14 @@ pub mod request;
 
 use std::sync::Arc;
 
+use request::ControlMessage;
 use shared::client::{Client, ClientError, Event, Subscription};
 use shared::limits::CONTROL_REQUESTS_MAX;
 use shared::names::CONTROL_CHANNEL;
 use shared::rt::task;
 use tokio::sync::Semaphore;
 
-use crate::service::Service;
-use request::ControlMessage;
+use crate::program::Programs;
 
 /// Subscribes to the control channel. [`serve`] gets all requests from now on.
 pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
@@ -28,7 +28,7 @@ pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
 
 /// Answers requests until the subscription ends. It works on at most [`CONTROL_REQUESTS_MAX`] at the same
 /// time; others wait.
-pub async fn serve(service: Arc<Service>, mut subscription: Subscription) {
+pub async fn serve(programs: Arc<Programs>, mut subscription: Subscription) {
     let permits = Arc::new(Semaphore::new(CONTROL_REQUESTS_MAX));
     while let Some(event) = subscription.next().await {
         let payload = match event {
@@ -36,7 +36,7 @@ pub async fn serve(service: Arc<Service>, mut subscription: Subscription) {
             // Requests that were lost with a connection get no answer. The client must ask again. News of
             // links may be lost too.
             Event::Resumed => {
-                service.auth.links_changed(None);
+                programs.service().auth.links_changed(None);
                 continue;
             }
             Event::Lost => continue,
@@ -46,9 +46,9 @@ pub async fn serve(service: Arc<Service>, mut subscription: Subscription) {
             continue;
         }
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
-        let service = service.clone();
+        let programs = programs.clone();
         task::spawn(async move {
-            answer::answer(&service, message).await;
+            answer::answer(&programs, message).await;
             drop(permit);
         });
     }

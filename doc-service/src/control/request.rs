@@ -1,23 +1,25 @@
 //! A request on `docs:control`, as JSON.
 
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use shared::limits::{CONTROL_NAME_BYTES_MAX, CONTROL_REQUEST_BYTES_MAX};
 
+use crate::program::call::Rendering;
+
 /// One request. CONTROL.md lists the fields of each `op`.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
     /// Id that the client chose. The answer repeats it.
     pub id: String,
     /// Channel for the answer.
     pub reply: Option<String>,
     /// The operation.
-    #[serde(flatten)]
     pub op: Op,
 }
 
 /// Operations on documents.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(tag = "op", rename_all = "lowercase")]
+#[serde(tag = "op", rename_all = "lowercase", deny_unknown_fields)]
 pub enum Op {
     /// Opens a document and keeps it open.
     Open {
@@ -39,6 +41,9 @@ pub enum Op {
     List {
         /// Workspace, if not the default one.
         workspace: Option<String>,
+        /// Letters that the title must contain.
+        #[serde(default)]
+        search: String,
         /// Number of documents to skip.
         #[serde(default)]
         offset: usize,
@@ -61,6 +66,33 @@ pub enum Op {
     Delete {
         /// Its id.
         document: String,
+    },
+    /// Reads cells.
+    Values {
+        /// Id of the document.
+        document: String,
+        /// An address, a defined name, or the name of a sheet.
+        range: String,
+        /// The form of the cells.
+        #[serde(default, rename = "as")]
+        rendering: Rendering,
+        /// The way in which numbers and dates are shown, such as `de_DE`.
+        locale: Option<String>,
+    },
+    /// Carries out commands of the editor.
+    Edit {
+        /// Id of the document.
+        document: String,
+        /// The commands.
+        commands: Value,
+        /// The name that people see.
+        name: Option<String>,
+        /// The way in which numbers and dates are typed.
+        locale: Option<String>,
+        /// The `revision` of an earlier answer. After any other edit, the request is refused.
+        if_match: Option<String>,
+        /// Makes it harmless to repeat the request under another `id`.
+        idempotency_key: Option<String>,
     },
 }
 
@@ -111,8 +143,12 @@ impl ControlMessage {
         if !fits(&id) || outline.reply.as_deref().is_some_and(|reply| !fits(reply)) {
             return ControlMessage::Nothing;
         }
-        match serde_json::from_slice(payload) {
-            Ok(request) => ControlMessage::Request(request),
+        let op = serde_json::from_slice(payload).and_then(|mut fields: Map<String, Value>| {
+            fields.retain(|name, _| name != "id" && name != "reply");
+            Op::deserialize(Value::Object(fields))
+        });
+        match op {
+            Ok(op) => ControlMessage::Request(Request { id, reply: outline.reply, op }),
             Err(why) => ControlMessage::Invalid { id, reply: outline.reply, why: why.to_string() },
         }
     }
@@ -139,6 +175,7 @@ mod tests {
             (r#"{"id":"r1","op":"explode"}"#, "explode"),
             (r#"{"id":"r1","op":"rename","document":"notes"}"#, "title"),
             (r#"{"id":"r1","op":7}"#, "7"),
+            (r#"{"id":"r1","op":"list","workspce":"w"}"#, "workspce"),
         ] {
             match ControlMessage::read(bad.as_bytes()) {
                 ControlMessage::Invalid { id, why, .. } => assert!(id == "r1" && why.contains(word), "{why}"),

@@ -82,6 +82,10 @@ impl Directory {
     }
 
     /// Adds a client to the room of a document. Opens the document if necessary.
+    ///
+    /// # Errors
+    ///
+    /// [`CloseReason::Full`] if the room has too many clients, and the errors of [`Self::hold`].
     pub async fn join(
         self: &Arc<Self>,
         id: &DocumentId,
@@ -94,6 +98,11 @@ impl Directory {
     }
 
     /// Opens a document if necessary, and keeps it open. Returns the number of its WebSocket clients.
+    ///
+    /// # Errors
+    ///
+    /// [`CloseReason`] if the service can open no further room, or the document does not open in time
+    /// ([`CloseReason::ClusterAway`]).
     pub async fn hold(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
         Ok(self.ask(id, RoomMessage::Hold).await?.0)
     }

@@ -45,7 +45,7 @@ struct State {
     strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
     stranger_count: usize,
     admitted: usize,
-    /// Number of admitted connections by [holder](crate::auth::Grant::holder).
+    /// Number of admitted connections by [holder](crate::auth::Claims::holder).
     persons: HashMap<String, usize>,
 }
 

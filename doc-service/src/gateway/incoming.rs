@@ -22,7 +22,7 @@ use shared::rt::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::admission::Ticket;
-use crate::auth::{Grant, Place, Places, Role, Standing};
+use crate::auth::{Authorization, Claims, Place, Places, Role};
 use crate::outbox::CloseReason;
 
 /// Time limit for a long message, counted from its permit. The longest message needs this time at one megabit
@@ -98,8 +98,8 @@ impl Incoming {
     ///
     /// # Errors
     /// There is no place for it.
-    pub fn admit(&self, grant: &Grant) -> Result<(), CloseReason> {
-        self.ticket.admit(grant.holder())
+    pub fn admit(&self, claims: &Claims) -> Result<(), CloseReason> {
+        self.ticket.admit(claims.holder())
     }
 
     /// Waits until the connection must make room for a newer one. That happens only to strangers.
@@ -118,8 +118,8 @@ impl Incoming {
     ///
     /// # Errors
     /// There is no place for it.
-    pub fn enter(&self, standing: &Standing) -> Result<(), CloseReason> {
-        self.show(ShownRight { holder: standing.grant().holder(), role: standing.changes() })
+    pub fn enter(&self, authorization: &Authorization) -> Result<(), CloseReason> {
+        self.show(ShownRight { holder: authorization.claims().holder(), role: authorization.changes() })
     }
 
     fn show(&self, right: ShownRight) -> Result<(), CloseReason> {

@@ -10,6 +10,7 @@
 //!   states.
 //! - [`hocuspocus`]: clients with HocuspocusProvider.
 //! - [`long_edit`]: splits a long edit into many short ones.
+//! - [`room_connection`]: the same way into a room for replicas in this service.
 //! - [`rate`]: limits the messages of one client.
 
 pub mod admission;
@@ -23,4 +24,5 @@ pub mod listener;
 pub mod long_edit;
 pub mod pulse;
 pub mod rate;
+pub mod room_connection;
 pub mod socket;

@@ -14,7 +14,7 @@ use shared::limits::{LONG_MESSAGE_BYTES_MAX, LONG_MESSAGE_BYTES_MIN, PIECE_BYTES
 use shared::names::DocumentId;
 use shared::protocol;
 use shared::rt::task;
-use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, sleep, sleep_until, timeout};
+use shared::rt::time::{Duration, Instant, sleep, sleep_until, timeout};
 use tokio::sync::watch;
 use tokio_tungstenite::tungstenite;
 
@@ -22,7 +22,7 @@ use super::connection::{Connection, Output, REASSURE_EVERY, TICK_EVERY, reassura
 use super::incoming::{self, Incoming};
 use super::long_edit::LongEdit;
 use super::pulse::Pulse;
-use crate::auth::{Role, Standing};
+use crate::auth::{Authorization, Role};
 use crate::directory::Membership;
 use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
 use crate::room::Question;
@@ -55,11 +55,11 @@ pub async fn enter(
     incoming: &Incoming,
     token: Option<&str>,
     id: DocumentId,
-) -> Result<Standing, CloseReason> {
-    let grant = service.auth.enter(token)?;
-    let standing = Standing::begin(Arc::clone(&service.auth), grant, id).await?;
-    incoming.enter(&standing)?;
-    Ok(standing)
+) -> Result<Authorization, CloseReason> {
+    let claims = service.auth.enter(token)?;
+    let authorization = Authorization::begin(Arc::clone(&service.auth), claims, id).await?;
+    incoming.enter(&authorization)?;
+    Ok(authorization)
 }
 
 /// Serves one client until it leaves or is closed.
@@ -67,19 +67,19 @@ pub async fn serve(
     socket: WebSocket,
     incoming: &Incoming,
     service: Arc<Service>,
-    standing: Standing,
+    authorization: Authorization,
     wishes: Wishes,
 ) {
     let came_at = Instant::now();
     let (mut sink, stream) = socket.split();
-    let changes = wishes.access.then(|| standing.changes());
+    let changes = wishes.access.then(|| authorization.changes());
     // It does not wait for the document, which may be long.
-    if wishes.access && sink.send(Message::Binary(access(&standing))).await.is_err() {
+    if wishes.access && sink.send(Message::Binary(access(&authorization))).await.is_err() {
         return;
     }
     let outbox = Outbox::to(incoming.received());
-    let id = standing.document();
-    let permit = match service.auth.quotas.take(standing.grant(), None) {
+    let id = authorization.document();
+    let permit = match service.auth.quotas.take(authorization.claims(), None) {
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
@@ -89,12 +89,12 @@ pub async fn serve(
         Ok(member) => member,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    service.metrics.clients.up();
-    service.metrics.clients_total.add(1);
+    service.metrics.clients.inc();
+    service.metrics.connections_total.inc();
     let mut client = ConnectedClient { service, outbox, member, stream, sink };
-    let reason = client.until_closed(incoming, &standing, changes, wishes.pulse).await;
+    let reason = client.until_closed(incoming, &authorization, changes, wishes.pulse).await;
     client.member.leave(Some(permit)).await;
-    client.service.metrics.clients.down();
+    client.service.metrics.clients.dec();
     match reason {
         Some(reason) => {
             client.count(&reason);
@@ -107,7 +107,7 @@ pub async fn serve(
 
 /// Closes a client that asked for something that does not exist, and sends it the reason.
 pub async fn turn_away(socket: WebSocket, service: &Service, reason: &CloseReason) {
-    service.metrics.refused_total.add(1);
+    service.metrics.refused_total.inc();
     let (sink, stream) = socket.split();
     hang_up(sink, stream, Instant::now(), reason).await;
 }
@@ -125,7 +125,7 @@ impl ConnectedClient {
     async fn until_closed(
         &mut self,
         incoming: &Incoming,
-        standing: &Standing,
+        authorization: &Authorization,
         changes: Option<watch::Receiver<Role>>,
         pulse: Pulse,
     ) -> Option<CloseReason> {
@@ -133,13 +133,13 @@ impl ConnectedClient {
         let writing = write(service, outbox, sink, pulse);
         // With many clients, this task wakes mostly to write. `FuturesUnordered` polls the reader only if it
         // was woken itself. Each read clears a whole buffer, even if nothing has arrived.
-        let reading = read(service, incoming, outbox, member, stream, standing);
+        let reading = read(service, incoming, outbox, member, stream, authorization);
         let mut reading: FuturesUnordered<_> = [reading].into_iter().collect();
         tokio::select! {
             biased;
             reason = writing => reason,
-            denied = standing.ended() => Some(denied.into()),
-            never = tell_changes(outbox, standing, changes) => match never {},
+            denied = authorization.ended() => Some(denied.into()),
+            never = tell_changes(outbox, authorization, changes) => match never {},
             reason = reading.next() => reason.flatten(),
         }
     }
@@ -147,7 +147,7 @@ impl ConnectedClient {
     fn count(&self, reason: &CloseReason) {
         let metrics = &self.service.metrics;
         match reason {
-            CloseReason::TooSlow => metrics.too_slow_total.add(1),
+            CloseReason::TooSlow => _ = metrics.too_slow_total.inc(),
             CloseReason::NotBinary
             | CloseReason::Refused(_)
             | CloseReason::BadAddress(_)
@@ -155,7 +155,7 @@ impl ConnectedClient {
             | CloseReason::NoRight(_)
             | CloseReason::Elsewhere(_)
             | CloseReason::TooBig(..) => {
-                metrics.refused_total.add(1);
+                metrics.refused_total.inc();
             }
             _ => {}
         }
@@ -165,20 +165,20 @@ impl ConnectedClient {
 /// Tells a client each change of its right.
 pub(super) async fn tell_changes(
     outbox: &Outbox,
-    standing: &Standing,
+    authorization: &Authorization,
     changes: Option<watch::Receiver<Role>>,
 ) -> Infallible {
     if let Some(mut changes) = changes {
         while changes.changed().await.is_ok() {
-            outbox.push(&[access(standing)]);
+            outbox.push(&[access(authorization)]);
         }
     }
     std::future::pending().await
 }
 
 /// The message about the current right of a client.
-pub(super) fn access(standing: &Standing) -> Bytes {
-    protocol::Message::Access(&standing.access().to_json()).encode().into()
+pub(super) fn access(authorization: &Authorization) -> Bytes {
+    protocol::Message::Access(&authorization.access().to_json()).encode().into()
 }
 
 async fn read(
@@ -187,12 +187,11 @@ async fn read(
     outbox: &Outbox,
     member: &Membership,
     stream: &mut SplitStream<WebSocket>,
-    standing: &Standing,
+    authorization: &Authorization,
 ) -> Option<CloseReason> {
-    let identity = standing.grant().identity.clone();
-    let mut connection = Connection::new(standing.rights(), identity, Instant::now());
-    let mut ticks = interval(TICK_EVERY);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let identity = authorization.claims().identity.clone();
+    let mut connection = Connection::new(authorization.rights(), identity, Instant::now());
+    let mut ticks = service.beat.interval(TICK_EVERY);
     let mut outputs = Vec::new();
     // Holds the last long frame until the next read has begun. Otherwise the WebSocket would reuse its buffer
     // for the next read, and keep the long buffer for ever.
@@ -206,10 +205,10 @@ async fn read(
                 Some(Err(error)) => return broken(error),
                 Some(Ok(frame)) => {
                     let now = Instant::now();
-                    connection.set_rights(standing.rights());
+                    connection.set_rights(authorization.rights());
                     match frame {
                         Message::Binary(frame) => {
-                            service.metrics.received_bytes_total.add(frame.len() as u64);
+                            service.metrics.received_bytes_total.inc_by(frame.len() as u64);
                             connection.binary(&frame, now, &mut |output| outputs.push(output));
                             _long_frame = if frame.len() > PIECE_BYTES { frame } else { Bytes::new() };
                         }
@@ -347,7 +346,7 @@ async fn write(
                 }
             }
             sink.flush().await?;
-            service.metrics.sent_bytes_total.add(bytes);
+            service.metrics.sent_bytes_total.inc_by(bytes);
             Ok::<(), axum::Error>(())
         };
         tokio::select! {

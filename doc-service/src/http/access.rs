@@ -22,15 +22,15 @@ pub struct AccessQuery {
 /// Returns the sender's right to a document, or to the list of documents.
 pub async fn access(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     query: Result<Query<AccessQuery>, QueryRejection>,
 ) -> Result<Json<Access>, HttpError> {
     let auth = &service.auth;
     Ok(Json(match query?.0.document {
         Some(id) => {
             let id: DocumentId = id.parse().map_err(HttpError::bad_request)?;
-            auth.access(&grant, auth.role(&grant, &id).await?)
+            auth.access(&claims, auth.role(&claims, &id).await?)
         }
-        None => Access { links: false, ..auth.access(&grant, auth.role_in_list(&grant)?) },
+        None => Access { links: false, ..auth.access(&claims, auth.role_in_list(&claims)?) },
     }))
 }

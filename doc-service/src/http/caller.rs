@@ -8,26 +8,26 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 
 use super::HttpError;
-use crate::auth::Grant;
+use crate::auth::Claims;
 use crate::gateway::incoming::Incoming;
 use crate::service::Service;
 
 /// Rights of the sender. A handler with this argument answers only if the token is valid, or if nobody needs
 /// one. The connection is then no stranger any more.
 #[derive(Debug)]
-pub struct Caller(pub Grant);
+pub struct Caller(pub Claims);
 
 impl FromRequestParts<Arc<Service>> for Caller {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
-        let grant = service.auth.enter(bearer(&parts.headers))?;
-        service.auth.check_link(&grant).await?;
+        let claims = service.auth.enter(bearer(&parts.headers))?;
+        service.auth.check_link(&claims).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<Incoming>>() {
             // Without a place for its connection, the request is answered all the same.
-            let _ = incoming.admit(&grant);
+            let _ = incoming.admit(&claims);
         }
-        Ok(Caller(grant))
+        Ok(Caller(claims))
     }
 }
 

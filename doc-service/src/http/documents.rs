@@ -74,12 +74,12 @@ pub struct Rename {
 /// Creates a document. Returns 201 with its metadata.
 pub async fn create(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
     body: Result<Json<Create>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let Json(Create { kind, title, id, workspace }) = body?;
-    let workspace = service.auth.may_create(&grant, id.as_deref(), workspace).await?;
+    let workspace = service.auth.may_create(&claims, id.as_deref(), workspace).await?;
     let meta = service.catalog.create(NewDocument { kind, id, title, workspace }).await?;
     Ok((StatusCode::CREATED, Json(meta)))
 }
@@ -88,26 +88,26 @@ pub async fn create(
 /// sender's role in them, and if the sender may create others.
 pub async fn list(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     query: Result<Query<List>, QueryRejection>,
 ) -> Result<Json<Value>, HttpError> {
     let Query(List { workspace, search, offset, limit }) = query?;
     let search = Search::new(&search);
-    let (role, documents) = match service.auth.listed(&grant, workspace).await? {
+    let (role, documents) = match service.auth.listed(&claims, workspace).await? {
         Listed::Workspace(workspace) => {
-            (grant.role, service.catalog.list(workspace, &search, offset, limit).await?)
+            (claims.role, service.catalog.list(workspace, &search, offset, limit).await?)
         }
         Listed::Document(id) => {
-            let meta = match service.catalog.info(&id).await {
+            let meta = match service.info(&id).await {
                 Ok(meta) => search.finds(&meta.title).then_some(meta),
                 Err(CatalogError::Unknown(_)) => None,
                 Err(error) => return Err(error.into()),
             };
             let documents = meta.into_iter().skip(offset).take(limit.unwrap_or(1)).collect();
-            (service.auth.role(&grant, &id).await?, documents)
+            (service.auth.role(&claims, &id).await?, documents)
         }
     };
-    let may_create = service.auth.may_create(&grant, None, None).await.is_ok();
+    let may_create = service.auth.may_create(&claims, None, None).await.is_ok();
     Ok(Json(json!({ "documents": documents, "role": role, "may_create": may_create })))
 }
 
@@ -115,34 +115,34 @@ pub async fn list(
 /// for other programs (`xlsx`, `tsv`, or `csv` with the name of one sheet), or only its metadata (`info`).
 pub async fn read(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
     let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
-    service.auth.allow(&grant, &id, Role::Read).await?;
+    service.auth.allow(&claims, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
-        return Ok(Json(service.catalog.info(&id).await?).into_response());
+        return Ok(Json(service.info(&id).await?).into_response());
     }
     if let Some(file) = files::wanted(format.as_deref(), sheet.as_deref()) {
-        return files::download(&service, &grant, &id, file, sheet).await;
+        return files::download(&service, &claims, &id, file, sheet).await;
     }
     let format: Format = format.as_deref().unwrap_or("json").parse().map_err(HttpError::bad_request)?;
-    let body = service.read(&grant, &id, format).await?;
+    let body = service.read(&claims, &id, format).await?;
     Ok(([(CONTENT_TYPE, format.content_type())], body).into_response())
 }
 
 /// Answers like [`read`], without a body and its length. So it does not load the document.
 pub async fn exists(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
     let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
-    service.auth.allow(&grant, &id, Role::Read).await?;
+    service.auth.allow(&claims, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
-        return Ok(Json(service.catalog.info(&id).await?).into_response());
+        return Ok(Json(service.info(&id).await?).into_response());
     }
     let kind = service.kind(&id).await?;
     let content_type = match files::wanted(format.as_deref(), sheet.as_deref()) {
@@ -165,25 +165,25 @@ pub async fn exists(
 /// Gives a document a new title.
 pub async fn rename(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
     id: Result<Path<String>, PathRejection>,
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
     let (id, Json(Rename { title })) = (document_id(id)?, body?);
-    service.auth.allow(&grant, &id, Role::Write).await?;
-    Ok(Json(service.catalog.rename(&id, title).await?))
+    service.auth.allow(&claims, &id, Role::Write).await?;
+    Ok(Json(service.catalog.rename(service.info(&id).await?, title).await?))
 }
 
 /// Deletes a document and returns 204. Clients that have it open are told.
 pub async fn delete(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&grant, &id, Role::Admin).await?;
+    service.auth.allow(&claims, &id, Role::Admin).await?;
     service.delete(&id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,8 +1,7 @@
-//! Answer to a failed request: a status and `{"error": words}`.
+//! Answer to a failed request: a status and its problem details (RFC 9457).
 
-use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::http::header::WWW_AUTHENTICATE;
+use axum::http::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
@@ -10,83 +9,78 @@ use shared::limits::HTTP_BODY_BYTES_MAX;
 
 use crate::auth::Denied;
 use crate::catalog::CatalogError;
+use crate::program::Problem;
 
 /// Status and reason of a failed request.
 #[derive(Debug)]
-pub struct HttpError {
-    status: StatusCode,
-    words: String,
-}
+pub struct HttpError(Problem);
 
 impl HttpError {
     /// 400: the request is not valid.
     pub fn bad_request(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::BAD_REQUEST, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::BAD_REQUEST, "invalid", words))
     }
 
     /// 401: the request needs a valid token.
     pub fn unauthorized(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::UNAUTHORIZED, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::UNAUTHORIZED, "no_token", words))
     }
 
     /// 403: the sender may not do this.
     pub fn forbidden(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::FORBIDDEN, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::FORBIDDEN, "forbidden", words))
     }
 
     /// 409: the state of the document or the service does not allow this.
     pub fn conflict(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::CONFLICT, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::CONFLICT, "conflict", words))
     }
 
     /// 426: this address accepts only WebSockets.
     pub fn upgrade_required(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::UPGRADE_REQUIRED, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::UPGRADE_REQUIRED, "upgrade_required", words))
     }
 
     /// Returns the reason.
     pub fn into_words(self) -> String {
-        self.words
+        self.0.words
     }
 
     /// 405: the address exists, but has no such method.
     pub fn method_not_allowed(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::METHOD_NOT_ALLOWED, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method", words))
     }
 
     /// 408: the request came too slowly, or could not be carried out in time.
     pub fn too_slow(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::REQUEST_TIMEOUT, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", words))
     }
 
     /// 413: the body is too long.
     pub fn too_large(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::PAYLOAD_TOO_LARGE, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", words))
     }
 
     /// 503: the service cannot do this now.
     pub fn unavailable(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::SERVICE_UNAVAILABLE, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", words))
     }
 
     /// 404: the address or the document does not exist.
     pub fn not_found(words: impl ToString) -> HttpError {
-        HttpError { status: StatusCode::NOT_FOUND, words: words.to_string() }
+        HttpError(Problem::new(StatusCode::NOT_FOUND, "not_found", words))
     }
 }
 
 impl From<CatalogError> for HttpError {
     fn from(error: CatalogError) -> HttpError {
-        let status = match error {
-            CatalogError::Unknown(_) => StatusCode::NOT_FOUND,
-            CatalogError::Exists(_) => StatusCode::CONFLICT,
-            CatalogError::Refused(_) => StatusCode::BAD_REQUEST,
-            CatalogError::Damaged(_) => StatusCode::INTERNAL_SERVER_ERROR,
-            CatalogError::Busy | CatalogError::TooBig(_) | CatalogError::Cluster(_) => {
-                StatusCode::SERVICE_UNAVAILABLE
-            }
-        };
-        HttpError { status, words: error.to_string() }
+        HttpError(error.into())
+    }
+}
+
+impl From<Problem> for HttpError {
+    fn from(problem: Problem) -> HttpError {
+        HttpError(problem)
     }
 }
 
@@ -111,7 +105,7 @@ macro_rules! from_rejection {
                     StatusCode::UNPROCESSABLE_ENTITY => StatusCode::BAD_REQUEST,
                     status => status,
                 };
-                HttpError { status, words: words(status, &rejection.body_text()) }
+                HttpError(Problem::new(status, "invalid", words(status, &rejection.body_text())))
             }
         })+
     };
@@ -136,8 +130,17 @@ from_rejection!(JsonRejection, PathRejection, QueryRejection);
 
 impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
-        let mut response = (self.status, Json(json!({ "error": self.words }))).into_response();
-        if self.status == StatusCode::UNAUTHORIZED {
+        let Problem { status, code, words, pointer } = self.0;
+        // Windows and pages read `error`, which is older than `detail`.
+        let mut body = json!({
+            "title": status.canonical_reason(), "status": status.as_u16(), "detail": words, "code": code, "error": words,
+        });
+        if let Some(pointer) = pointer {
+            body["pointer"] = pointer.into();
+        }
+        let mut response =
+            (status, [(CONTENT_TYPE, "application/problem+json")], body.to_string()).into_response();
+        if status == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         response

@@ -25,14 +25,15 @@ use shared::rt::time::{Duration, timeout};
 
 use super::query::Switch;
 use super::{Caller, HttpError};
-use crate::auth::Grant;
+use crate::auth::Claims;
 use crate::catalog::{CatalogError, Meta, NewDocument};
 use crate::export;
+use crate::program::call::locale;
 use crate::save::load::{EncodedDocument, Size};
 use crate::service::Service;
 
 /// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
-const NOT_KEPT: &str = "x-not-kept";
+pub(super) const NOT_KEPT: &str = "x-not-kept";
 
 /// Longest wait for a place.
 const PLACE_DEADLINE: Duration = Duration::from_secs(20);
@@ -62,17 +63,6 @@ pub struct Import {
 }
 
 impl Import {
-    /// Returns the locale. A browser may name a country that is not known here, which means English.
-    fn locale(&self) -> Result<Locale, HttpError> {
-        let language = self.locale.split(['_', '.', '@']).next().unwrap_or_default();
-        let is_language =
-            matches!(language.len(), 2 | 3) && language.bytes().all(|it| it.is_ascii_lowercase());
-        if !is_language && !self.locale.is_empty() {
-            return Err(HttpError::bad_request("a locale is a language and a country, such as de_DE"));
-        }
-        Ok(Locale::named(&self.locale))
-    }
-
     /// Returns the form of a text file: the guessed one, with the wishes of the person.
     fn form(&self, file: &[u8], locale: &Locale) -> Result<TextForm, HttpError> {
         let guessed = text::guess(file, locale);
@@ -90,17 +80,17 @@ impl Import {
 /// the file that it does not keep.
 pub async fn import(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     query: Result<Query<Import>, QueryRejection>,
     request: Request,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {
     let Query(mut import) = query?;
     // Browsers write `de-DE`.
     import.locale = import.locale.replace('-', "_");
-    let locale = import.locale()?;
-    let may_create = || service.auth.may_create(&grant, import.id.as_deref(), import.workspace.clone());
+    let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;
+    let may_create = || service.auth.may_create(&claims, import.id.as_deref(), import.workspace.clone());
     may_create().await?;
-    let place = timeout(PLACE_DEADLINE, service.files.take(grant.holder())).await;
+    let place = timeout(PLACE_DEADLINE, service.files.take(claims.holder())).await;
     let _place = place.map_err(|_| CatalogError::Busy)?;
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
         .await
@@ -113,7 +103,7 @@ pub async fn import(
         let preview = text::preview(&file, Some(&form), &locale).map_err(HttpError::bad_request)?;
         return Ok((StatusCode::OK, Json(json!(preview))));
     }
-    let turn = service.turn(&grant).await?;
+    let turn = service.turn(&claims).await?;
     let options = Options { locale: import.locale, text: Some(form) };
     let read = move || {
         let _turn = turn;
@@ -173,12 +163,12 @@ pub(super) fn wanted(format: Option<&str>, sheet: Option<&str>) -> Option<Format
 /// Answers with a document as a file.
 pub(super) async fn download(
     service: &Service,
-    grant: &Grant,
+    claims: &Claims,
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
 ) -> Result<Response, HttpError> {
-    let turn = service.turn(grant).await?;
+    let turn = service.turn(claims).await?;
     let file = move |document: EncodedDocument| {
         let _turn = turn;
         export::file(document.kind, &document.update, format, sheet.as_deref())

@@ -33,19 +33,19 @@ pub async fn healthz(
 }
 
 fn may_know(service: &Service, headers: &HeaderMap) -> bool {
-    let grant = service.auth.enter(bearer(headers));
-    grant.is_ok_and(|grant| service.auth.allow_everywhere(&grant, Role::Admin).is_ok())
+    let claims = service.auth.enter(bearer(headers));
+    claims.is_ok_and(|claims| service.auth.allow_everywhere(&claims, Role::Admin).is_ok())
 }
 
 /// Returns the counters in Prometheus's text format, to whoever may do everything.
 pub async fn metrics(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
 ) -> Result<impl IntoResponse, HttpError> {
-    service.auth.allow_everywhere(&grant, Role::Admin)?;
+    service.auth.allow_everywhere(&claims, Role::Admin)?;
     let saved = service.health.looks().borrow().clone();
     let text =
         service.metrics.text(&saved.map_or_else(|_| "nothing is saved now".to_owned(), |it| it.to_string()));
-    Ok(([(CONTENT_TYPE, "text/plain; version=0.0.4")], text))
+    Ok(([(CONTENT_TYPE, crate::metrics::MEDIA_TYPE)], text))
 }

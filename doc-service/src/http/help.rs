@@ -27,11 +27,20 @@ Look after documents:
   POST   /documents                                   a new one: {\"kind\": \"text\" or \"sheet\", \"title\": \"…\"}
   GET    /documents/ID?format=text                    as it is now: text, csv (a sheet), json; info: only its title and times
   GET    /documents/ID?format=xlsx                    a sheet as a file; tsv, csv: one sheet, &sheet=NAME
-  POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body
+  POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body;
+                                                      &id= &workspace= &locale= &encoding= &separator= &decimal= &preview=1
   PATCH  /documents/ID                                {\"title\": \"…\"}
   DELETE /documents/ID
   GET    /roots/ID                                    data beside its text or sheets: names and sizes of the Yjs roots
   DELETE /roots/ID                                    that data is removed; ?name= only one root
+
+Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
+  GET    /documents/ID/values/A1:C9                   ?as=computed, shown or formulas
+  PUT    /documents/ID/values/A1                      {\"values\": [[\"tea\", 3, \"=B1*2\"]]}
+  POST   /documents/ID/rows                           the same, after the last row
+  POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: commands of the editor
+  GET    /documents/ID/content                        by Accept, or ?as=text, markdown, html, csv, tsv, xlsx, json or yjs
+  PUT    /documents/ID/content                        by Content-Type
 
 Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for /ws):
   GET    /access?document=ID                          what you may do: read, write or admin

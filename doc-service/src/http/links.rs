@@ -13,10 +13,10 @@ use shared::names::DocumentId;
 
 use super::documents::document_id;
 use super::{Caller, HttpError, NoQuery};
+use crate::auth::claims::{Scope, is_person};
 use crate::auth::gate::now_s;
-use crate::auth::grant::{Scope, is_person};
 use crate::auth::links::Link;
-use crate::auth::{Grant, Identity, Role, address, lifetime};
+use crate::auth::{Claims, Identity, Role, address, lifetime};
 use crate::service::Service;
 
 /// Body of `POST /links/{ID}`.
@@ -47,11 +47,11 @@ type Id = Result<Path<String>, PathRejection>;
 /// Returns the links that are valid now. It does not return their tokens, which nobody keeps.
 pub async fn list(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
     id: Id,
 ) -> Result<Json<Value>, HttpError> {
-    let id = allowed(&service, &grant, id).await?;
+    let id = allowed(&service, &claims, id).await?;
     let links = service.auth.links.list(&id, now_s()).await.map_err(HttpError::unavailable)?;
     Ok(Json(json!({ "links": links })))
 }
@@ -59,12 +59,12 @@ pub async fn list(
 /// Makes a link. Returns 201 with the link and its address, which has the token.
 pub async fn make(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     _: NoQuery,
     id: Id,
     body: Result<Json<Make>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), HttpError> {
-    let id = allowed(&service, &grant, id).await?;
+    let id = allowed(&service, &claims, id).await?;
     let Json(Make { role, name, expires }) = body?;
     let role: Role = role.parse().map_err(HttpError::bad_request)?;
     if name.as_ref().is_some_and(|name| !is_person(name)) {
@@ -74,7 +74,7 @@ pub async fn make(
     let expires = expires.map(|time| lifetime::seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because its links end with it.
-    service.catalog.info(&id).await?;
+    service.info(&id).await?;
     let link = Link { id: String::new(), role, name, created, expires };
     let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
     let link = link.ok_or_else(|| {
@@ -82,7 +82,7 @@ pub async fn make(
     })?;
     let identity = Some(Identity { name: link.name.clone(), id: None });
     let (scope, link_id) = (Scope::Document(id.clone()), Some(link.id.clone()));
-    let token = service.auth.sign(&Grant { scope, role, identity, expires, link: link_id });
+    let token = service.auth.sign(&Claims { scope, role, identity, expires, link: link_id });
     let token = token.ok_or_else(|| HttpError::unavailable("the link cannot be signed"))?;
     let mut answer = json!(link);
     answer["address"] = address::path(Some(&id), &token).into();
@@ -92,12 +92,12 @@ pub async fn make(
 /// Gives everybody who has a link another role, also those who are connected.
 pub async fn change(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Id,
     which: Result<Query<Which>, QueryRejection>,
     body: Result<Json<Change>, JsonRejection>,
 ) -> Result<Json<Link>, HttpError> {
-    let id = allowed(&service, &grant, id).await?;
+    let id = allowed(&service, &claims, id).await?;
     let (Query(Which { link }), Json(Change { role })) = (which?, body?);
     let role = role.parse().map_err(HttpError::bad_request)?;
     let changed = service.auth.change_link(&id, &link, role).await.map_err(HttpError::unavailable)?;
@@ -107,11 +107,11 @@ pub async fn change(
 /// Revokes a link and returns 204. Everybody who is connected by it is closed.
 pub async fn revoke(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Id,
     which: Result<Query<Which>, QueryRejection>,
 ) -> Result<StatusCode, HttpError> {
-    let id = allowed(&service, &grant, id).await?;
+    let id = allowed(&service, &claims, id).await?;
     let Query(Which { link }) = which?;
     match service.auth.revoke_link(&id, &link).await.map_err(HttpError::unavailable)? {
         true => Ok(StatusCode::NO_CONTENT),
@@ -120,9 +120,9 @@ pub async fn revoke(
 }
 
 /// Checks that the sender may manage the links of a document, and that there can be any.
-async fn allowed(service: &Service, grant: &Grant, id: Id) -> Result<DocumentId, HttpError> {
+async fn allowed(service: &Service, claims: &Claims, id: Id) -> Result<DocumentId, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(grant, &id, Role::Admin).await?;
+    service.auth.allow(claims, &id, Role::Admin).await?;
     if service.auth.has_links() {
         Ok(id)
     } else {

@@ -6,6 +6,7 @@
 //!   `/sheets/{ID}`: the same for a browser that shows a sheet. `/hocuspocus`: for HocuspocusProvider.
 //! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
 //! - [`documents`]: create, list, read, rename, delete.
+//! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
 //! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
 //! - [`help`]: `/help`: all addresses of the service.
@@ -24,6 +25,7 @@ pub mod help;
 pub mod links;
 pub mod origin;
 pub mod page;
+pub mod programs;
 pub mod query;
 pub mod roots;
 pub mod sheets;
@@ -36,15 +38,14 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
-use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
-use shared::rt::time::{Duration, timeout};
-
-use crate::service::Service;
-use crate::sheet::OpenSheets;
-
 pub use caller::Caller;
 pub use error::HttpError;
 pub use query::NoQuery;
+use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
+use shared::rt::time::{Duration, timeout};
+
+use crate::program::Programs;
+use crate::sheet::OpenSheets;
 
 /// Time limit for a request, from its head to its answer, including the arrival of its body. It does not
 /// apply to WebSockets, as they are answered at once.
@@ -55,7 +56,8 @@ const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 const FILE_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Routes of the service.
-pub fn router(service: Arc<Service>) -> Router {
+pub fn router(programs: Arc<Programs>) -> Router {
+    let service = programs.service().clone();
     let open_sheets = Arc::new(OpenSheets::new(service.clone()));
     let one = get(documents::read).head(documents::exists).patch(documents::rename).delete(documents::delete);
     Router::new()
@@ -79,6 +81,7 @@ pub fn router(service: Arc<Service>) -> Router {
         .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(open_sheets)))
         .fallback(websocket::nowhere)
         .method_not_allowed_fallback(not_that)
+        .layer(middleware::from_fn_with_state(programs, programs::intercept))
         .layer(middleware::from_fn_with_state(service.clone(), origin::guard))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, in_time))
@@ -87,7 +90,8 @@ pub fn router(service: Arc<Service>) -> Router {
 }
 
 async fn in_time(State(deadline): State<Duration>, request: Request, next: Next) -> Response {
-    let deadline = if request.uri().path() == "/files" { FILE_DEADLINE } else { deadline };
+    let path = request.uri().path();
+    let deadline = if path == "/files" || programs::is_content(path) { FILE_DEADLINE } else { deadline };
     match timeout(deadline, next.run(request)).await {
         Ok(response) => response,
         Err(_) => HttpError::too_slow("the request was not there, or not done, in time").into_response(),

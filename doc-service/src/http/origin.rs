@@ -5,14 +5,15 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::http::header::{
     ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN,
-    ACCESS_CONTROL_MAX_AGE, ACCESS_CONTROL_REQUEST_METHOD, FORWARDED, HOST, ORIGIN, VARY, VIA,
+    ACCESS_CONTROL_EXPOSE_HEADERS, ACCESS_CONTROL_MAX_AGE, ACCESS_CONTROL_REQUEST_METHOD, FORWARDED, HOST,
+    ORIGIN, VARY, VIA,
 };
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::HttpError;
-use crate::auth::pages::{Sender, Source};
+use crate::auth::allowed_origins::{Sender, Source};
 use crate::service::Service;
 
 /// Time for which a browser remembers the answer to a preflight request, seconds.
@@ -20,7 +21,7 @@ const PREFLIGHT_KEPT_S: &str = "600";
 
 /// Stands before all routes.
 pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: Next) -> Response {
-    let pages = &service.auth.pages;
+    let allowed_origins = &service.auth.allowed_origins;
     let headers = request.headers();
     let source = Source {
         host: text(headers, &HOST),
@@ -30,7 +31,7 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
         has_proxy: [FORWARDED, VIA].iter().any(|name| headers.contains_key(name))
             || ["x-forwarded-for", "x-real-ip"].iter().any(|name| headers.contains_key(*name)),
     };
-    let mut response = match pages.check(source) {
+    let mut response = match allowed_origins.check(source) {
         Err(stranger) => {
             service.stranger_log.write("a request was refused", &stranger);
             HttpError::forbidden(stranger).into_response()
@@ -43,9 +44,12 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
             let mut response = if is_preflight { preflight() } else { next.run(request).await };
             response.headers_mut().extend(origin.map(|origin| (ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
             response
+                .headers_mut()
+                .insert(ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("etag, x-not-kept"));
+            response
         }
     };
-    if !pages.origins.is_empty() {
+    if !allowed_origins.origins.is_empty() {
         response.headers_mut().append(VARY, HeaderValue::from_static("origin"));
     }
     response
@@ -53,8 +57,8 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
 
 fn preflight() -> Response {
     let headers = [
-        (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PATCH, DELETE"),
-        (ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type"),
+        (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE"),
+        (ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, if-match, idempotency-key"),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_KEPT_S),
     ];
     (StatusCode::NO_CONTENT, headers).into_response()

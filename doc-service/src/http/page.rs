@@ -77,7 +77,7 @@ pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Respo
 }
 
 /// Returns the licences of the packages in the application.
-pub async fn licences(headers: HeaderMap) -> Result<Response, HttpError> {
+pub async fn licences(_: super::NoQuery, headers: HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name.starts_with("licences-"));
     let mut answer =
         file.ok_or_else(|| HttpError::not_found("the application was not built"))?.answer(&headers);

@@ -15,7 +15,7 @@ use shared::names::DocumentId;
 use super::documents::document_id;
 use super::files::publish;
 use super::{Caller, HttpError, NoQuery};
-use crate::auth::{Grant, Role};
+use crate::auth::{Claims, Role};
 use crate::catalog::CatalogError;
 use crate::export::ExportError;
 use crate::save::load::EncodedDocument;
@@ -36,13 +36,13 @@ pub struct Remove {
 /// The sender may not read the document, or it cannot be read now.
 pub async fn list(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
     _: NoQuery,
 ) -> Result<Json<OtherRoots>, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&grant, &id, Role::Read).await?;
-    Ok(Json(read(&service, &grant, &id, other_roots::list).await?))
+    service.auth.allow(&claims, &id, Role::Read).await?;
+    Ok(Json(read(&service, &claims, &id, other_roots::list).await?))
 }
 
 /// Empties all other roots, or one. Returns 204 when that edit is saved.
@@ -53,18 +53,18 @@ pub async fn list(
 /// document.
 pub async fn remove(
     State(service): State<Arc<Service>>,
-    Caller(grant): Caller,
+    Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Remove>, QueryRejection>,
 ) -> Result<StatusCode, HttpError> {
     let (id, Query(Remove { name })) = (document_id(id)?, query?);
-    service.auth.allow(&grant, &id, Role::Admin).await?;
+    service.auth.allow(&claims, &id, Role::Admin).await?;
     let is_named = name.is_some();
     let plan = move |kind, document: &[u8]| {
         let may = is_named || other_roots::list(kind, document)?.has_own_content;
         Ok((may, other_roots::removal(kind, document, name.as_deref())?))
     };
-    let (may, updates) = read(&service, &grant, &id, plan).await?;
+    let (may, updates) = read(&service, &claims, &id, plan).await?;
     if is_named && updates.is_empty() {
         return Err(HttpError::not_found("no root with this name is listed"));
     }
@@ -81,11 +81,11 @@ pub async fn remove(
 /// Makes something of the bytes of the current document, when it is its turn.
 async fn read<T: Send + 'static>(
     service: &Service,
-    grant: &Grant,
+    claims: &Claims,
     id: &DocumentId,
     make: impl FnOnce(Kind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
 ) -> Result<T, CatalogError> {
-    let turn = service.turn(grant).await?;
+    let turn = service.turn(claims).await?;
     let make = move |document: EncodedDocument| {
         let _turn = turn;
         make(document.kind, &document.update).map_err(|_| ExportError::Damaged)

@@ -58,7 +58,9 @@ pub async fn upgrade(
         let token = bearer(&headers).or(query.token.as_deref());
         let pulse = Pulse::of(query.pulse == Switch::On);
         match gateway::socket::enter(sheets.service(), &incoming, token, id).await {
-            Ok(standing) => socket::serve(socket, &incoming, sheets, standing, pulse, query.page).await,
+            Ok(authorization) => {
+                socket::serve(socket, &incoming, sheets, authorization, pulse, query.page).await
+            }
             Err(reason) => gateway::socket::turn_away(socket, sheets.service(), &reason).await,
         }
     }))

@@ -77,7 +77,7 @@ pub async fn upgrade(
             pulse: Pulse::of(query.pulse == Switch::On),
         };
         match enter(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
-            Ok(standing) => socket::serve(socket, &incoming, service, standing, wishes).await,
+            Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,
             Err(reason) => socket::turn_away(socket, &service, &reason).await,
         }
     }))

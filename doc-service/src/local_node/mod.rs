@@ -62,6 +62,11 @@ pub struct LocalNode {
 
 impl LocalNode {
     /// Starts the node of a data folder, which is made if it is missing.
+    ///
+    /// # Errors
+    ///
+    /// [`LocalNodeError`] if the folder cannot be prepared or holds several nodes, no port is available, or
+    /// the thread of the node cannot start.
     pub async fn start(data: &Path) -> Result<LocalNode, LocalNodeError> {
         let folder = data.join(FOLDER);
         folder::prepare(data).map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
@@ -98,6 +103,10 @@ impl LocalNode {
     }
 
     /// Checks that the process has not ended since its first start.
+    ///
+    /// # Errors
+    ///
+    /// [`LocalNodeError::Ended`] if it has ended. The error says how.
     pub fn check_start(&self) -> Result<(), LocalNodeError> {
         self.supervisor.first_end().map_or(Ok(()), |how| Err(LocalNodeError::Ended(how)))
     }

@@ -19,21 +19,21 @@ pub async fn live(
     mut inbox: mpsc::Receiver<RoomMessage>,
     forget: impl FnOnce(),
 ) {
-    context.metrics.rooms.up();
+    context.metrics.rooms.inc();
     let end = match Actor::open(context.clone(), id.clone()).await {
         Ok(mut actor) => actor.serve(&mut inbox).await,
         Err(end) => end,
     };
     tracing::info!(document = %id, ?end, "a document is closed");
     if matches!(end, End::Closed(CloseReason::ClusterAway(_))) {
-        context.metrics.away_total.add(1);
+        context.metrics.away_total.inc();
     }
     forget();
     inbox.close();
     while let Some(message) = inbox.recv().await {
         turn_away(message, &end);
     }
-    context.metrics.rooms.down();
+    context.metrics.rooms.dec();
 }
 
 /// Answers a message that arrived after the end.

@@ -39,7 +39,7 @@ impl Actor {
         let copies = if kind == Kind::Sheet { 2 } else { 1 };
         let size = DocumentSize::new(context.memory.reserve(), copies, weighed.state, weighed.log);
         let (size, weight, now) = (size.map_err(End::Closed)?, weighed.weight(), Instant::now());
-        let mut saving = Saving::new(context.save_every, covers, now);
+        let mut saving = Saving::new(&context, covers);
         if weighed.log.bytes > 0 {
             // The log may have updates that are in no snapshot, and the service that wrote them may be gone.
             saving.ticker.changed(now);
@@ -86,7 +86,7 @@ impl Actor {
     /// A document that is not broken is merged first and stays as it is. Its clients have the same content,
     /// and of two different edits with the same id the first one counts.
     pub(super) async fn reload(&mut self) -> Result<Effects, End> {
-        self.context.metrics.rebuilt_total.add(1);
+        self.context.metrics.rebuilt_total.inc();
         let mut content = self.document_client.load().await.map_err(|error| End::away(&error))?;
         let (position, covers) = (content.position, covers(&content));
         let mut out = Effects::default();
@@ -102,7 +102,7 @@ impl Actor {
         }
         out.broken = false;
         // The running save must give back its memory.
-        self.saving = Saving::new(self.context.save_every, covers, Instant::now());
+        self.saving = Saving::new(&self.context, covers);
         let weighed = load::weigh(&self.context.memory, content).await?;
         let (state, log, weight) = (weighed.state, weighed.log, weighed.weight());
         let document = merge(&self.context, &self.id, self.kind, weight, weighed.content).await?;

@@ -42,17 +42,17 @@ pub mod unlogged;
 
 use std::sync::Arc;
 
-use shared::client::Client;
-use shared::rt::time::Duration;
-
-use crate::memory::Memory;
-use crate::metrics::Metrics;
-
 pub use life::live;
 pub use message::RoomMessage;
 pub use participants::ParticipantId;
 pub use request::{Edit, Question, Request};
+use shared::client::Client;
+use shared::rt::time::Duration;
 pub use state::{Effects, Room};
+
+use crate::beat::Beat;
+use crate::memory::Memory;
+use crate::metrics::Metrics;
 
 /// State that all rooms share.
 #[derive(Debug)]
@@ -67,6 +67,8 @@ pub struct Context {
     pub holder: String,
     /// Delay from a change of a document to its snapshot.
     pub save_every: Duration,
+    /// The beat on which saves begin.
+    pub beat: Beat,
     /// Time that a document without clients and edits stays open.
     pub idle_after: Duration,
 }

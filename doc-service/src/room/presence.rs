@@ -137,6 +137,10 @@ impl Presence {
     }
 
     /// Applies an awareness update from the channel, and returns the ids of its clients.
+    ///
+    /// # Errors
+    ///
+    /// [`BadAwareness`] if the update is malformed or names too many clients.
     pub fn received(&mut self, update: &[u8], now_ms: u64) -> Result<Vec<ClientId>, BadAwareness> {
         let mut reports = awareness::decode(update)?;
         let all = reports.len();

@@ -142,14 +142,14 @@ struct Waiting(Arc<Metrics>);
 
 impl Waiting {
     fn count(metrics: &Arc<Metrics>) -> Waiting {
-        metrics.edits_waiting.up();
+        metrics.edits_waiting.inc();
         Waiting(metrics.clone())
     }
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        self.0.edits_waiting.down();
+        self.0.edits_waiting.dec();
     }
 }
 

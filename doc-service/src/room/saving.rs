@@ -2,9 +2,10 @@
 
 use shared::client::document::LogId;
 use shared::rt::task::{self, JoinHandle};
-use shared::rt::time::{Duration, Instant};
+use shared::rt::time::Instant;
 use tokio::sync::mpsc;
 
+use super::Context;
 use super::actor::{Actor, End};
 use super::state::Effects;
 use crate::memory;
@@ -47,10 +48,10 @@ pub(super) enum SaveWake {
 
 impl Saving {
     /// Makes the saves of a document whose state in the cluster contains the log up to `covers`.
-    pub(super) fn new(every: Duration, covers: LogId, now: Instant) -> Saving {
+    pub(super) fn new(context: &Context, covers: LogId) -> Saving {
         let (is_modified, was_modified, doubts_log, has_saved_last, running) = Default::default();
         Saving {
-            ticker: Ticker::new(every, now),
+            ticker: Ticker::new(context.save_every, context.beat),
             covers,
             is_modified,
             was_modified,
@@ -202,9 +203,9 @@ impl Actor {
         match saved {
             Saved::Written(state) => {
                 tracing::debug!(document = %self.id, position = %self.position, ?state, "a document is saved");
-                metrics.snapshots_total.add(1);
+                metrics.snapshots_total.inc();
                 if let Some(state) = state {
-                    metrics.states_total.add(1);
+                    metrics.states_total.inc();
                     self.room.size_mut().measured(state, captured, now);
                     self.room.unlogged().forget_saved();
                 }
@@ -214,13 +215,13 @@ impl Actor {
             Saved::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             Saved::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "no snapshot can be taken");
-                metrics.snapshot_failures_total.add(1);
+                metrics.snapshot_failures_total.inc();
                 self.saving.ticker.failed(now);
                 out.broken = true;
             }
             Saved::Failed(why) => {
                 tracing::warn!(document = %self.id, why, "no snapshot is written; the log has every edit");
-                metrics.snapshot_failures_total.add(1);
+                metrics.snapshot_failures_total.inc();
                 self.saving.ticker.failed(now);
             }
         }

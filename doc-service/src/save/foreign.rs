@@ -226,7 +226,8 @@ impl ForeignValue {
             // The client id depends on the result, and a document keeps the id that it was loaded with.
             let client = client_id(&known, current, &text, &set.hunks);
             let document = self.load(client).and_then(|document| TextDocument::of(document).ok());
-            let update = document.and_then(|document| update(document, &text, &set.hunks)).ok_or(DAMAGED)?;
+            let update =
+                document.and_then(|mut document| update(&mut document, &text, &set.hunks)).ok_or(DAMAGED)?;
             let (weight, _) = Update::measure(&update).map_err(|_| TOO_LONG)?;
             if text.len() > current.len() && weight.growth() > self.weight_left {
                 return Err(TOO_LONG);
@@ -255,7 +256,7 @@ fn client_id(known: &[u8], before: &str, after: &str, hunks: &[Hunk]) -> ClientI
 
 /// Applies hunks to a document, so that it holds `text`. Returns the update, or `None` if the document
 /// breaks.
-fn update(mut document: TextDocument, text: &str, hunks: &[Hunk]) -> Option<Vec<u8>> {
+pub(crate) fn update(document: &mut TextDocument, text: &str, hunks: &[Hunk]) -> Option<Vec<u8>> {
     let mut updates = Vec::new();
     for hunk in hunks {
         let (at, deleted) = (document.visible().scalar_of_byte(hunk.at), hunk.deleted.chars().count());

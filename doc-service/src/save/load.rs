@@ -192,6 +192,10 @@ pub async fn encoded(
 }
 
 /// Removes log entries that would break the document of every reader.
+///
+/// # Errors
+///
+/// [`ClientError`] if the cluster cannot be reached or refuses the command.
 pub async fn remove_culprits(
     client: &Client,
     id: &DocumentId,

@@ -23,22 +23,22 @@ const COUNTERS_MAX: usize = 1 << 22;
 
 /// A text that another program wrote, and what is known about the document.
 #[derive(Debug)]
-pub(super) struct Written<'a> {
+pub(crate) struct Written<'a> {
     /// The new value of the readable key.
-    pub(super) text: &'a str,
+    pub(crate) text: &'a str,
     /// The text of the document now.
-    pub(super) current: &'a str,
+    pub(crate) current: &'a str,
     /// The changes that lead back from `current`. The first one leads to the snapshot that was overwritten.
-    pub(super) changes: &'a [Change],
+    pub(crate) changes: &'a [Change],
     /// True if somebody has edited the document since that snapshot.
-    pub(super) is_edited: bool,
+    pub(crate) is_edited: bool,
     /// The time, Unix milliseconds.
-    pub(super) now_ms: u64,
+    pub(crate) now_ms: u64,
 }
 
 impl Written<'_> {
     /// Returns the merged text, and the hunks by which it differs from the current one.
-    pub(super) fn merge(&self) -> (String, Vec<Hunk>) {
+    pub(crate) fn merge(&self) -> (String, Vec<Hunk>) {
         self.base().apply(self.text)
     }
 

@@ -35,6 +35,6 @@ pub mod foreign;
 pub mod job;
 pub mod lease;
 pub mod load;
-mod merge;
+pub(crate) mod merge;
 pub mod snapshot;
 pub mod ticker;

@@ -2,6 +2,8 @@
 
 use shared::rt::time::{Duration, Instant};
 
+use crate::beat::Beat;
+
 /// The pause after a save is this many times as long as the save, up to [`PAUSE_MAX`]. So a document that
 /// takes long is saved less often.
 const PAUSE_PER_SAVE: u32 = 4;
@@ -13,6 +15,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Ticker {
     every: Duration,
+    beat: Beat,
     /// Time at which the next save is due. `None` without unsaved changes.
     due_at: Option<Instant>,
     started_at: Option<Instant>,
@@ -20,14 +23,14 @@ pub struct Ticker {
 }
 
 impl Ticker {
-    /// Makes a timer that saves this long after a change.
-    pub fn new(every: Duration, now: Instant) -> Ticker {
-        Ticker { every, due_at: None, started_at: None, not_before: now }
+    /// Makes a timer that saves at most this long after a change.
+    pub fn new(every: Duration, beat: Beat) -> Ticker {
+        Ticker { every, beat, due_at: None, started_at: None, not_before: beat.0 }
     }
 
     /// Records a change of the document.
     pub fn changed(&mut self, now: Instant) {
-        self.due_at.get_or_insert(now + self.every);
+        self.due_at.get_or_insert_with(|| self.beat.before(now, self.every));
     }
 
     /// Asks for a save as soon as the pause after the last one is over.
@@ -87,7 +90,7 @@ mod tests {
     #[test]
     fn the_first_change_starts_the_clock_and_later_ones_do_not_move_it() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, start);
+        let mut ticker = Ticker::new(EVERY, Beat(start));
         assert!(!ticker.start(at(start, 10_000)), "nothing changed");
         ticker.changed(at(start, 10_000));
         ticker.changed(at(start, 12_900));
@@ -99,7 +102,7 @@ mod tests {
     #[test]
     fn what_changes_during_a_save_is_saved_by_the_next() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, start);
+        let mut ticker = Ticker::new(EVERY, Beat(start));
         ticker.changed(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.changed(at(start, 3_010));
@@ -110,7 +113,7 @@ mod tests {
     #[test]
     fn a_slow_save_makes_saves_rarer_and_a_failed_one_is_tried_again() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, start);
+        let mut ticker = Ticker::new(EVERY, Beat(start));
         ticker.changed(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.changed(at(start, 3_000));
@@ -125,7 +128,7 @@ mod tests {
     #[test]
     fn a_save_that_waited_for_the_cluster_does_not_make_the_next_one_wait_for_a_multiple_of_that() {
         let start = Instant::now();
-        let mut ticker = Ticker::new(EVERY, start);
+        let mut ticker = Ticker::new(EVERY, Beat(start));
         ticker.changed(start);
         assert!(ticker.start(at(start, 3_000)));
         ticker.changed(at(start, 3_000));

@@ -1,11 +1,11 @@
-//! The task of one sheet: connects its state with the room of the document, with the calculator and with the
+//! The task of one sheet: connects its state with the room of the document, with the evaluator and with the
 //! browsers.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_calc::Calculator;
+use rustidocs_calc::EvaluatorClient;
 use rustidocs_sheet::SheetDocument;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use shared::names::DocumentId;
@@ -16,12 +16,12 @@ use shared::rt::task::{self, JoinHandle};
 use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, sleep, timeout};
 use tokio::sync::{Notify, mpsc, oneshot};
 
-use super::link::{Link, Outgoing};
-use super::live::{Live, ViewerId};
-use super::request::{Numbered, Refusal};
-use super::screen::Screen;
+use super::request::{Numbered, RequestError};
+use super::session::{SheetClientId, SheetSession};
+use super::view_outbox::ViewOutbox;
 use crate::auth::Rights;
 use crate::auth::quota::QuotaPermit;
+use crate::gateway::room_connection::{Outgoing, RoomConnection};
 use crate::outbox::{CloseReason, Frame, Waiting};
 use crate::room::Request;
 use crate::room::request::NOTHING;
@@ -29,6 +29,10 @@ use crate::service::Service;
 
 /// Interval at which selections are announced and time limits are checked.
 const TICK: Duration = Duration::from_millis(50);
+
+/// The same interval while nothing happens, and the time after which it holds.
+const QUIET_TICK: Duration = Duration::from_secs(1);
+const QUIET_AFTER: Duration = Duration::from_secs(5);
 
 /// Time limit for the document to arrive from its room.
 const LOAD_DEADLINE: Duration = Duration::from_secs(20);
@@ -42,25 +46,25 @@ const UNSAVED_KEPT: Duration = Duration::from_secs(600);
 /// Pause before the room is joined again.
 const REJOIN_PAUSE: Duration = Duration::from_secs(1);
 
-/// Time for which frames are made before the next messages of browsers are handled.
+/// Time for which view updates are made before the next messages of browsers are handled.
 const SHOWING: Duration = Duration::from_millis(20);
 
-/// Most messages of browsers that are handled before the next frames are made.
+/// Most messages of browsers that are handled before the next view updates are made.
 const BATCH_MESSAGES: usize = 32;
 
 /// A message to the task of a sheet.
 #[derive(Debug)]
 pub(super) enum ToSheet {
     /// A browser joins.
-    Join(Rights, oneshot::Sender<Result<(ViewerId, Screen), CloseReason>>),
+    Join(Rights, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// A message of a browser. The answer is the time that it took.
-    Ask(ViewerId, Numbered, oneshot::Sender<Duration>),
+    Ask(SheetClientId, Numbered, oneshot::Sender<Duration>),
     /// The rights of a browser have changed.
-    Allow(ViewerId, Rights),
+    Allow(SheetClientId, Rights),
     /// A browser sent something that is not understood.
-    Refuse(ViewerId, Refusal),
+    Refuse(SheetClientId, RequestError),
     /// A browser has left. The last one leaves its permit here.
-    Leave(ViewerId, QuotaPermit),
+    Leave(SheetClientId, QuotaPermit),
 }
 
 /// Reasons why a sheet ends.
@@ -73,7 +77,7 @@ enum End {
 
 /// Runs as long as browsers show the sheet. Calls `forget` before it closes the inbox, so that the next
 /// browser opens the sheet again.
-pub(super) async fn live(
+pub(super) async fn run(
     service: &Arc<Service>,
     id: &DocumentId,
     mut inbox: mpsc::Receiver<ToSheet>,
@@ -84,7 +88,7 @@ pub(super) async fn live(
             let end = actor.serve(&mut inbox).await;
             if let End::Closed(reason) = &end {
                 tracing::info!(document = %id, %reason, "a sheet is closed");
-                actor.live.close_all(reason);
+                actor.session.close_all(reason);
             }
             end
         }
@@ -102,7 +106,7 @@ pub(super) async fn live(
 struct Actor {
     service: Arc<Service>,
     id: DocumentId,
-    live: Live,
+    session: SheetSession,
     membership: Membership,
     /// Messages for which the queue to the room has no place yet.
     outgoing: VecDeque<Outgoing>,
@@ -116,13 +120,13 @@ struct Actor {
     unused_since: Instant,
     /// Permit of the last browser, until another one comes.
     last_permit: Option<QuotaPermit>,
-    /// The browser that got the last frame. The next one goes on after it.
-    last_shown: Option<ViewerId>,
+    /// The browser that got the last view update. The next one goes on after it.
+    last_shown: Option<SheetClientId>,
 }
 
 /// A request of a browser that was not carried out yet.
 struct Deferred {
-    viewer: ViewerId,
+    client: SheetClientId,
     asked: Numbered,
     reply: oneshot::Sender<Duration>,
     /// The last change before the request. Later ones are not awaited, or people who type all the time would
@@ -134,17 +138,17 @@ struct Deferred {
 /// The way to the room.
 enum Membership {
     Joined {
-        link: Link,
+        connection: RoomConnection,
         /// Number of edits before the first one on this link. `None` until the room has got what it lacked.
         /// Edits before that are part of the answer.
         before: Option<u64>,
     },
-    Joining(JoinHandle<Result<Link, CloseReason>>),
+    Joining(JoinHandle<Result<RoomConnection, CloseReason>>),
 }
 
 enum Wake {
     Room(Waiting),
-    Joined(Result<Link, CloseReason>),
+    Joined(Result<RoomConnection, CloseReason>),
     Computed,
     Asked(Vec<ToSheet>),
     Tick,
@@ -154,9 +158,9 @@ enum Wake {
 
 impl Actor {
     async fn open(service: Arc<Service>, id: DocumentId) -> Result<Actor, CloseReason> {
-        let link = Link::join(&service, &id, StateVector::new()).await?;
+        let connection = RoomConnection::join(&service, &id, StateVector::new()).await?;
         let late = |_| CloseReason::ClusterAway("the document does not arrive".into());
-        let (update, rest) = timeout(LOAD_DEADLINE, first_state(&link)).await.map_err(late)??;
+        let (update, rest) = timeout(LOAD_DEADLINE, connection.first_state()).await.map_err(late)??;
         let (computed, bytes) = (Arc::new(Notify::new()), update.len());
         // It must be random, as two replicas must never have the same one.
         let client = rng::random_u64() & NUMBER_MAX;
@@ -164,13 +168,12 @@ impl Actor {
         let damaged = |error: &dyn std::error::Error| CloseReason::Damaged(error.to_string());
         let document = loaded.map_err(|error| damaged(&error))?.map_err(|error| damaged(&error))?;
         let wakes = computed.clone();
-        let calculator = Calculator::spawn(move || wakes.notify_one());
-        let calculator =
-            calculator.inspect_err(|error| tracing::error!(%error, "no thread for formulas")).ok();
+        let evaluator = EvaluatorClient::spawn(move || wakes.notify_one());
+        let evaluator = evaluator.inspect_err(|error| tracing::error!(%error, "no thread for formulas")).ok();
         let now = Instant::now();
         let mut actor = Actor {
-            live: Live::new(document, bytes, calculator),
-            membership: Membership::Joined { link, before: Some(0) },
+            session: SheetSession::new(document, bytes, evaluator),
+            membership: Membership::Joined { connection, before: Some(0) },
             outgoing: VecDeque::new(),
             deferred: Vec::new(),
             computed,
@@ -189,15 +192,16 @@ impl Actor {
     async fn serve(&mut self, inbox: &mut mpsc::Receiver<ToSheet>) -> End {
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut busy_at = Instant::now();
         loop {
             let waits = !self.outgoing.is_empty();
             let membership = &mut self.membership;
             let room = async {
                 match membership {
-                    Membership::Joined { link, .. } => tokio::select! {
+                    Membership::Joined { connection, .. } => tokio::select! {
                         biased;
-                        waiting = link.next() => Wake::Room(waiting),
-                        () = link.ready(), if waits => Wake::Free,
+                        waiting = connection.next() => Wake::Room(waiting),
+                        () = connection.ready(), if waits => Wake::Free,
                     },
                     Membership::Joining(joining) => Wake::Joined(
                         joining
@@ -214,6 +218,17 @@ impl Actor {
                 messages = batch(inbox), if !waits => Wake::Asked(messages),
                 () = self.taken.notified() => Wake::Free,
             };
+            let is_quiet = busy_at.elapsed() >= QUIET_AFTER;
+            match wake {
+                Wake::Tick if is_quiet => ticks.reset_after(QUIET_TICK),
+                Wake::Tick => {}
+                _ => {
+                    busy_at = Instant::now();
+                    if is_quiet {
+                        ticks.reset();
+                    }
+                }
+            }
             if let Err(end) = self.handle(wake) {
                 return end;
             }
@@ -226,15 +241,15 @@ impl Actor {
         match wake {
             Wake::Room(Waiting::Frames(frames)) => self.hear(frames),
             Wake::Room(Waiting::Close(reason)) => self.lost(reason)?,
-            Wake::Joined(Ok(link)) => self.membership = Membership::Joined { link, before: None },
+            Wake::Joined(Ok(connection)) => self.membership = Membership::Joined { connection, before: None },
             Wake::Joined(Err(reason)) => self.lost(reason)?,
-            Wake::Computed => self.live.computed(),
+            Wake::Computed => self.session.computed(),
             Wake::Asked(messages) => messages.into_iter().for_each(|message| self.ask(message)),
             Wake::Tick => self.tick()?,
             Wake::Free => {}
         }
         std::mem::take(&mut self.deferred).into_iter().for_each(|request| self.carry_out(request));
-        if self.live.is_broken() {
+        if self.session.is_broken() {
             return Err(End::Closed(CloseReason::ClusterAway("the sheet is loaded anew".into())));
         }
         Ok(())
@@ -243,25 +258,25 @@ impl Actor {
     fn ask(&mut self, message: ToSheet) {
         match message {
             ToSheet::Join(rights, reply) => {
-                let screen = Screen::new(self.taken.clone());
-                let joined = self.live.join(screen.clone(), rights);
+                let view_outbox = ViewOutbox::new(self.taken.clone());
+                let joined = self.session.join(view_outbox.clone(), rights);
                 let id = joined.as_ref().ok().copied();
                 self.last_permit = None;
-                if let (Err(_), Some(id)) = (reply.send(joined.map(|id| (id, screen))), id) {
+                if let (Err(_), Some(id)) = (reply.send(joined.map(|id| (id, view_outbox))), id) {
                     // The browser left while it waited.
-                    self.live.leave(id);
+                    self.session.leave(id);
                 }
             }
-            ToSheet::Ask(viewer, asked, reply) => {
-                let generation = self.live.generation();
-                self.carry_out(Deferred { viewer, asked, reply, generation, since: Instant::now() });
+            ToSheet::Ask(client, asked, reply) => {
+                let generation = self.session.generation();
+                self.carry_out(Deferred { client, asked, reply, generation, since: Instant::now() });
             }
-            ToSheet::Allow(viewer, rights) => self.live.allow(viewer, rights),
-            ToSheet::Refuse(viewer, why) => self.live.conclude(viewer, 0, Err(why)),
-            ToSheet::Leave(viewer, permit) => {
-                self.live.leave(viewer);
+            ToSheet::Allow(client, rights) => self.session.allow(client, rights),
+            ToSheet::Refuse(client, why) => self.session.conclude(client, 0, Err(why)),
+            ToSheet::Leave(client, permit) => {
+                self.session.leave(client);
                 self.unused_since = Instant::now();
-                self.last_permit = Some(permit).filter(|_| self.live.is_unused());
+                self.last_permit = Some(permit).filter(|_| self.session.is_unused());
             }
         }
     }
@@ -269,10 +284,10 @@ impl Actor {
     /// Carries out a request, or keeps it until the values that it needs are computed.
     fn carry_out(&mut self, request: Deferred) {
         let begun = Instant::now();
-        if !request.asked.request.needs_values() || self.live.has_computed(request.generation) {
-            self.live.ask(request.viewer, request.asked);
+        if !request.asked.request.needs_values() || self.session.has_computed(request.generation) {
+            self.session.ask(request.client, request.asked);
         } else if request.since.elapsed().as_secs() >= VALUES_WAIT_SECONDS_MAX {
-            self.live.conclude(request.viewer, request.asked.n, Err(Refusal::Computing));
+            self.session.conclude(request.client, request.asked.n, Err(RequestError::Computing));
         } else {
             return self.deferred.push(request);
         }
@@ -284,8 +299,8 @@ impl Actor {
         let mut updates: Vec<Bytes> = Vec::new();
         for frame in frames {
             let Frame::Message(message) = frame else {
-                if let Membership::Joined { link, .. } = &self.membership {
-                    link.answer_ping();
+                if let Membership::Joined { connection, .. } = &self.membership {
+                    connection.answer_ping();
                 }
                 continue;
             };
@@ -294,16 +309,16 @@ impl Actor {
                     updates.push(message.slice_ref(update));
                 }
                 Ok(Message::SyncStep1(known)) => {
-                    self.live.receive(&std::mem::take(&mut updates));
+                    self.session.receive(&std::mem::take(&mut updates));
                     self.answer(known);
                 }
-                Ok(Message::Awareness(update)) => self.live.people.receive(update, self.now_ms()),
-                Ok(Message::QueryAwareness) => self.live.people.say_again(),
+                Ok(Message::Awareness(update)) => self.session.people.receive(update, self.now_ms()),
+                Ok(Message::QueryAwareness) => self.session.people.say_again(),
                 Ok(Message::Saved { edits, .. }) => {
                     if let Membership::Joined { before: Some(before), .. } = &self.membership
                         && edits > 0
                     {
-                        self.live.saved_through(before + edits);
+                        self.session.saved_through(before + edits);
                     }
                 }
                 Ok(Message::PermissionDenied(why)) => tracing::warn!(why, "a sheet is refused a message"),
@@ -313,13 +328,14 @@ impl Actor {
             }
         }
         if !updates.is_empty() {
-            self.live.receive(&updates);
+            self.session.receive(&updates);
         }
     }
 
     /// Sends the room what it lacks.
     fn answer(&mut self, known: &[u8]) {
-        let Some(answer) = StateVector::decode(known).ok().and_then(|known| self.live.missing(&known)) else {
+        let Some(answer) = StateVector::decode(known).ok().and_then(|known| self.session.missing(&known))
+        else {
             return;
         };
         // Edits that wait to be sent are part of the answer too. They still follow, because the room counts
@@ -327,9 +343,9 @@ impl Actor {
         self.hand_over();
         self.outgoing.push_back(Outgoing::Answer(answer.into()));
         if let Membership::Joined { before: before @ None, .. } = &mut self.membership {
-            *before = Some(self.live.made());
+            *before = Some(self.session.made());
             // When this empty edit is saved, everything in the answer is saved too.
-            self.live.count_edit();
+            self.session.count_edit();
             self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING)));
         }
     }
@@ -349,28 +365,28 @@ impl Actor {
         }
         tracing::info!(document = %self.id, %reason, "a sheet has lost its room");
         self.outgoing.clear();
-        self.live.people.lost();
-        self.live.set_online(false);
-        let (service, id, known) = (self.service.clone(), self.id.clone(), self.live.known());
+        self.session.people.lost();
+        self.session.set_online(false);
+        let (service, id, known) = (self.service.clone(), self.id.clone(), self.session.known());
         self.membership = Membership::Joining(task::spawn(async move {
             sleep(REJOIN_PAUSE).await;
-            Link::join(&service, &id, known).await
+            RoomConnection::join(&service, &id, known).await
         }));
         Ok(())
     }
 
     fn tick(&mut self) -> Result<(), End> {
         let is_joined = matches!(self.membership, Membership::Joined { before: Some(_), .. });
-        self.live.tick();
-        self.live.set_online(is_joined);
-        if is_joined && let Some(update) = self.live.people.announcement(self.now_ms()) {
+        self.session.tick();
+        self.session.set_online(is_joined);
+        if is_joined && let Some(update) = self.session.people.announcement(self.now_ms()) {
             self.outgoing.push_back(Outgoing::Request(Request::Presence(update.into())));
         }
         let unused = self.unused_since.elapsed();
-        if !self.live.is_unused() || unused < IDLE_AFTER {
+        if !self.session.is_unused() || unused < IDLE_AFTER {
             return Ok(());
         }
-        if self.live.is_saved() {
+        if self.session.is_saved() {
             return Err(End::Idle);
         }
         if unused >= UNSAVED_KEPT {
@@ -383,16 +399,16 @@ impl Actor {
     /// Makes the next messages for the browsers. If they take long, the others get theirs at the next tick or
     /// before.
     fn show(&mut self) {
-        self.live.list_people(self.now_ms());
+        self.session.list_people(self.now_ms());
         let first = Instant::now();
-        let mut free = self.live.free(first);
+        let mut free = self.session.free(first);
         let next = free.partition_point(|id| Some(*id) <= self.last_shown);
         free.rotate_left(next);
         let mut begun = first;
         for id in free {
-            self.live.show(id);
+            self.session.show(id);
             let now = Instant::now();
-            self.live.shown(id, now - begun, now);
+            self.session.shown(id, now - begun, now);
             begun = now;
             self.last_shown = Some(id);
             if now - first >= SHOWING {
@@ -403,40 +419,15 @@ impl Actor {
 
     /// Sends the new edits. While the room is gone, they stay in the replica only.
     fn hand_over(&mut self) {
-        let edits = self.live.take_edits();
-        if let Membership::Joined { link, before: Some(_) } = &self.membership {
+        let edits = self.session.take_edits();
+        if let Membership::Joined { connection, before: Some(_) } = &self.membership {
             self.outgoing.extend(edits.into_iter().map(Outgoing::Edit));
-            link.send(&mut self.outgoing);
+            connection.send(&mut self.outgoing);
         }
     }
 
     fn now_ms(&self) -> u64 {
         u64::try_from(self.opened_at.elapsed().as_millis()).unwrap_or(u64::MAX)
-    }
-}
-
-/// Waits for the whole document. Returns it with the other messages that have arrived.
-async fn first_state(link: &Link) -> Result<(Bytes, VecDeque<Frame>), CloseReason> {
-    let mut others = VecDeque::new();
-    loop {
-        let mut frames = match link.next().await {
-            Waiting::Frames(frames) => frames,
-            Waiting::Close(reason) => return Err(reason),
-        };
-        while let Some(frame) = frames.pop_front() {
-            if let Frame::Message(message) = &frame {
-                match Message::decode_long(message) {
-                    Ok(Message::SyncStep2(update)) => {
-                        others.extend(frames);
-                        return Ok((message.slice_ref(update), others));
-                    }
-                    // The replica is empty, so it has nothing that the room lacks.
-                    Ok(Message::SyncStep1(_)) => continue,
-                    _ => {}
-                }
-            }
-            others.push_back(frame);
-        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Charts for browsers: requests that change them, and their pictures.
+//! Charts for browsers, with their pictures.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -6,25 +6,14 @@ use std::sync::Arc;
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::chart::{Plot, Unfit};
-use rustidocs_sheet::{ChartAction, ChartChange, ChartKind, DataLayout, Position, Sheet};
-use serde::{Deserialize, Serialize};
+use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet};
+use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
-
-use super::request::{self, Area, Cell, Refusal};
-
-/// Changes of a chart that a browser asks for. Missing fields stay as they are.
-#[derive(Debug, Clone, PartialEq, Deserialize)]
-pub struct Change {
-    kind: Option<ChartKind>,
-    title: Option<String>,
-    area: Option<Area>,
-    layout: Option<DataLayout>,
-    at: Option<Cell>,
-    size: Option<[u32; 2]>,
-}
+use ts_rs::TS;
 
 /// A chart of the shown sheet.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[ts(optional_fields)]
 pub struct ShownChart {
     /// Its id.
     pub id: String,
@@ -42,7 +31,7 @@ pub struct ShownChart {
     pub size: [u32; 2],
     /// Two corners of its cells. Missing if they were deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub area: Option<[[usize; 2]; 2]>,
+    pub range: Option<[[usize; 2]; 2]>,
     /// Number of series in the picture.
     pub series: usize,
     /// The picture as SVG. Missing if it has not changed.
@@ -96,17 +85,6 @@ impl Drawn {
     }
 }
 
-impl Change {
-    /// Returns the action on a chart that a browser asks for.
-    pub(super) fn action(self, sheet: &Sheet, id: String) -> Result<ChartAction, Refusal> {
-        let Change { kind, title, area, layout, at, size } = self;
-        let data = area.map(|area| request::selection(sheet, &area)).transpose()?;
-        let data = data.map(|selection| selection.area());
-        let at = at.map(|at| request::position(sheet, &at)).transpose()?;
-        Ok(ChartAction::Change(id, ChartChange { kind, title, data, layout, at, size }))
-    }
-}
-
 impl Pictures {
     /// Tells the browser the list of charts even if it is empty. After a lost connection, a browser may still
     /// show charts that were deleted meanwhile.
@@ -137,9 +115,9 @@ impl Pictures {
                 layout: chart.layout,
                 at: [row, col],
                 size: chart.size,
-                area: chart
-                    .area(sheet)
-                    .map(|area| [[area.first_row, area.first_col], [area.last_row, area.last_col]]),
+                range: chart
+                    .range(sheet)
+                    .map(|range| [[range.first_row, range.first_col], [range.last_row, range.last_col]]),
                 series: 0,
                 svg: None,
                 problem: None,
@@ -177,13 +155,13 @@ impl Pictures {
 
 /// Returns true if a chart of the sheet draws one of these cells.
 pub(super) fn draw_any(sheet: &Sheet, cells: &[Position]) -> bool {
-    let mut areas = sheet.charts().filter_map(|(_, chart)| chart.area(sheet));
-    areas.any(|area| cells.iter().any(|at| area.contains((at.row, at.col))))
+    let mut ranges = sheet.charts().filter_map(|(_, chart)| chart.range(sheet));
+    ranges.any(|range| cells.iter().any(|at| range.contains((at.row, at.col))))
 }
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::{Action, Area, SheetDocument};
+    use rustidocs_sheet::{Action, CellRange, ChartAction, SheetDocument};
 
     use super::*;
 
@@ -202,13 +180,13 @@ mod tests {
         };
         assert_eq!(update(&document, &mut pictures), Some(Vec::new()), "it may show old ones");
         assert_eq!(update(&document, &mut pictures), None::<Vec<_>>);
-        let insert = Action::Chart(ChartAction::Insert(Area::between(at(0, 0), at(1, 1))));
+        let insert = Action::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 1))));
         document.act("s0", &insert).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]));
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, None)]));
         document.type_into("s0", at(1, 1), "5").unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]));
-        document.clear("s0", Area::between(at(0, 1), at(1, 1))).unwrap();
+        document.clear("s0", CellRange::between(at(0, 1), at(1, 1))).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, Some("no_numbers"))]));
         document.undo().unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]), "the browser has dropped it");
@@ -223,7 +201,7 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         document.type_all("s0", &[(at(0, 0), "3"), (at(1, 0), "4")]).unwrap();
-        let insert = Action::Chart(ChartAction::Insert(Area::between(at(0, 0), at(1, 0))));
+        let insert = Action::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 0))));
         document.act("s0", &insert).unwrap();
         let mut drawn = Drawn::default();
         let mut open = |is_dark| {

@@ -13,10 +13,10 @@ use shared::rt::time::{Duration, timeout};
 use tokio::sync::{mpsc, oneshot};
 
 use super::actor::{self, ToSheet};
-use super::live::ViewerId;
 use super::pages::Pages;
-use super::request::{Numbered, Refusal};
-use super::screen::Screen;
+use super::request::{Numbered, RequestError};
+use super::session::SheetClientId;
+use super::view_outbox::ViewOutbox;
 use crate::auth::Rights;
 use crate::auth::quota::QuotaPermit;
 use crate::outbox::CloseReason;
@@ -40,15 +40,15 @@ pub struct OpenSheets {
 /// A browser's place at a sheet.
 #[derive(Debug)]
 pub struct Place {
-    id: ViewerId,
+    id: SheetClientId,
     sheet: mpsc::Sender<ToSheet>,
     /// The messages for the browser.
-    pub screen: Screen,
+    pub view_outbox: ViewOutbox,
 }
 
 impl Place {
     /// Hands over a message of the browser, and waits until it was handled. Returns the time that this took.
-    /// If the sheet has ended, the screen has the reason.
+    /// If the sheet has ended, its outbox has the reason.
     pub async fn ask(&self, asked: Numbered) -> Duration {
         let (reply, took) = oneshot::channel();
         let _ = self.sheet.send(ToSheet::Ask(self.id, asked, reply)).await;
@@ -56,7 +56,7 @@ impl Place {
     }
 
     /// Tells the browser that its message was not understood.
-    pub async fn refuse(&self, why: Refusal) {
+    pub async fn refuse(&self, why: RequestError) {
         let _ = self.sheet.send(ToSheet::Refuse(self.id, why)).await;
     }
 
@@ -106,8 +106,8 @@ impl OpenSheets {
             };
             match timeout(OPEN_DEADLINE, asked).await {
                 Ok(Some(joined)) => {
-                    let (id, screen) = joined?;
-                    return Ok(Place { id, sheet, screen });
+                    let (id, view_outbox) = joined?;
+                    return Ok(Place { id, sheet, view_outbox });
                 }
                 Ok(None) => self.forget(id, &sheet),
                 Err(_) => break,
@@ -130,7 +130,7 @@ impl OpenSheets {
                             sheets.forget(&id, &own);
                         }
                     };
-                    actor::live(&sheets.service, &id, inbox, forget).await;
+                    actor::run(&sheets.service, &id, inbox, forget).await;
                 });
                 Ok(place.insert(sheet).clone())
             }

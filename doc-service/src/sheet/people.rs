@@ -22,9 +22,9 @@ const LIST_EVERY_PER_PERSON_MS: u64 = 2;
 
 /// A person and their selection.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Present {
-    pub(super) person: Person,
-    pub(super) cursor: Option<SheetCursor>,
+pub(crate) struct Present {
+    pub(crate) person: Person,
+    pub(crate) cursor: Option<SheetCursor>,
 }
 
 /// The awareness state of one browser.
@@ -38,7 +38,7 @@ struct Own {
 
 /// Everybody who has the document open.
 #[derive(Debug, Default)]
-pub(super) struct People {
+pub(crate) struct People {
     own: BTreeMap<ClientId, Own>,
     elsewhere: Awareness,
     /// The states of the others, decoded.
@@ -53,7 +53,7 @@ pub(super) struct People {
 
 impl People {
     /// Adds a browser. Returns its Yjs client id.
-    pub(super) fn join(&mut self, person: Person) -> ClientId {
+    pub(crate) fn join(&mut self, person: Person) -> ClientId {
         let client = rng::random_u64() & NUMBER_MAX;
         self.own.insert(client, Own { clock: 0, state: Present { person, cursor: None }, said_ms: None });
         self.changed = true;
@@ -61,7 +61,7 @@ impl People {
     }
 
     /// Removes a browser.
-    pub(super) fn leave(&mut self, client: ClientId) {
+    pub(crate) fn leave(&mut self, client: ClientId) {
         if let Some(own) = self.own.remove(&client) {
             self.gone.push((client, own.clock + 1));
             self.changed = true;
@@ -69,7 +69,7 @@ impl People {
     }
 
     /// Changes the state of a browser.
-    pub(super) fn update(&mut self, client: ClientId, change: impl FnOnce(&mut Present)) {
+    pub(crate) fn update(&mut self, client: ClientId, change: impl FnOnce(&mut Present)) {
         let Some(own) = self.own.get_mut(&client) else { return };
         let before = own.state.clone();
         change(&mut own.state);
@@ -104,12 +104,12 @@ impl People {
     }
 
     /// Announces all browsers again.
-    pub(super) fn say_again(&mut self) {
+    pub(crate) fn say_again(&mut self) {
         self.own.values_mut().for_each(|own| own.said_ms = None);
     }
 
     /// Returns the awareness update about browsers whose state is new, or was not repeated for a while.
-    pub(super) fn announcement(&mut self, now_ms: u64) -> Option<Vec<u8>> {
+    pub(crate) fn announcement(&mut self, now_ms: u64) -> Option<Vec<u8>> {
         if !self.elsewhere.expire(None, now_ms).is_empty() {
             self.decode();
         }
@@ -146,11 +146,6 @@ impl People {
     /// Returns everybody in the list except one browser.
     pub(super) fn others(&self, client: ClientId) -> impl Iterator<Item = &Present> {
         self.listed.iter().filter(move |(other, _)| *other != client).map(|(_, present)| present)
-    }
-
-    /// Returns the name of the person at a browser.
-    pub(super) fn name(&self, client: ClientId) -> &str {
-        self.own.get(&client).map_or("", |own| &own.state.person.name)
     }
 
     /// Returns the colour of a browser in the list.

@@ -2,10 +2,11 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::search::{Match, Matches};
+use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::Workbook;
 use rustidocs_sheet::search::Query;
 
-use super::viewer::{Selected, Viewer};
+use super::client::SheetClient;
 
 /// A search from the selected cell on. It may take long, so it runs when the browser gets its next message:
 /// that counts its time, and only the latest search runs.
@@ -20,12 +21,17 @@ pub(super) struct Search {
 impl Search {
     /// Runs the search for which a browser waits, and selects what it finds, in any sheet. Returns the number
     /// of the match, the number of all matches, and the number of hidden ones.
-    pub(super) fn answer(viewer: &mut Viewer, workbook: &Workbook, values: &Values) -> Option<[usize; 3]> {
-        let search = viewer.stale.search.take()?;
-        let (matches, found) = search.run(workbook, values, viewer.selected.as_ref()).unwrap_or_default();
+    pub(super) fn answer(
+        client: &mut SheetClient,
+        workbook: &Workbook,
+        values: &Values,
+    ) -> Option<[usize; 3]> {
+        let search = client.stale.search.take()?;
+        let (matches, found) =
+            search.run(workbook, values, client.user.selected.as_ref()).unwrap_or_default();
         let Some(found) = found else { return Some([0, 0, matches.hidden()]) };
-        viewer.turn_to(workbook.sheets().get(found.sheet)?.id());
-        viewer.stale.select = Some([[found.at.row, found.at.col]; 2]);
+        client.turn_to(workbook.sheets().get(found.sheet)?.id());
+        client.stale.select = Some([[found.at.row, found.at.col]; 2]);
         Some([found.number, found.count, matches.hidden()])
     }
 
@@ -33,7 +39,7 @@ impl Search {
         &self,
         workbook: &Workbook,
         values: &Values,
-        selected: Option<&Selected>,
+        selected: Option<&SelectedCells>,
     ) -> Option<(Matches, Option<Match>)> {
         let id = &selected?.sheet;
         let place = workbook.sheets().iter().position(|sheet| sheet.id() == id)?;

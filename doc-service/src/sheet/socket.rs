@@ -12,9 +12,9 @@ use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, sleep};
 
 use super::OpenSheets;
 use super::open::Place;
-use super::request::{Numbered, Refusal, Request};
-use super::screen::{Next, Screen};
-use crate::auth::{Rights, Standing};
+use super::request::{Numbered, Request, ViewRequest};
+use super::view_outbox::{Next, ViewOutbox};
+use crate::auth::{Authorization, Rights};
 use crate::gateway::incoming::Incoming;
 use crate::gateway::pulse::Pulse;
 use crate::gateway::rate::Rate;
@@ -38,34 +38,34 @@ pub async fn serve(
     socket: WebSocket,
     incoming: &Incoming,
     sheets: Arc<OpenSheets>,
-    standing: Standing,
+    authorization: Authorization,
     pulse: Pulse,
     page: Option<u64>,
 ) {
-    let (came_at, id) = (Instant::now(), standing.document());
+    let (came_at, id) = (Instant::now(), authorization.document());
     let (mut sink, mut stream) = socket.split();
     let mut connection = sheets.pages.connect(page);
-    let permit = match sheets.service().auth.quotas.take(standing.grant(), Some(id)) {
+    let permit = match sheets.service().auth.quotas.take(authorization.claims(), Some(id)) {
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    let joined = pulse.during(&mut sink, pin!(sheets.join(id, standing.rights()))).await;
+    let joined = pulse.during(&mut sink, pin!(sheets.join(id, authorization.rights()))).await;
     let place = match joined {
         Ok(place) => place,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
     let metrics = &sheets.service().metrics;
-    metrics.clients.up();
-    metrics.clients_total.add(1);
+    metrics.clients.inc();
+    metrics.connections_total.inc();
     let reason = tokio::select! {
         biased;
         () = connection.replaced() => None,
-        reason = write(&place.screen, &mut sink, pulse) => reason,
-        denied = standing.ended() => Some(denied.into()),
-        reason = read(&place, incoming, &mut stream, &standing) => reason,
+        reason = write(&place.view_outbox, &mut sink, pulse) => reason,
+        denied = authorization.ended() => Some(denied.into()),
+        reason = read(&place, incoming, &mut stream, &authorization) => reason,
     };
     place.leave(permit).await;
-    metrics.clients.down();
+    metrics.clients.dec();
     if let Some(reason) = reason {
         tracing::info!(document = %id, code = reason.code(), %reason, "a browser with a sheet was closed");
         hang_up(sink, stream, came_at, &reason).await;
@@ -78,16 +78,16 @@ async fn read(
     place: &Place,
     incoming: &Incoming,
     stream: &mut SplitStream<WebSocket>,
-    standing: &Standing,
+    authorization: &Authorization,
 ) -> Option<CloseReason> {
     let mut rate = Rate::of(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
     let mut heard_at = Instant::now();
     let mut ticks = interval(PING_EVERY / 4);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     incoming.handled();
-    let mut rights = standing.rights();
+    let mut rights = authorization.rights();
     loop {
-        follow(place, standing, &mut rights).await;
+        follow(place, authorization, &mut rights).await;
         let message = tokio::select! {
             biased;
             message = stream.next() => message,
@@ -102,17 +102,17 @@ async fn read(
             }
         };
         match message? {
-            Ok(Message::Text(text)) => match serde_json::from_str(&text) {
+            Ok(Message::Text(text)) => match Numbered::parse(&text) {
                 Ok(asked) => {
                     // The right may have changed while the message was awaited.
-                    follow(place, standing, &mut rights).await;
-                    let took = place.ask(named(asked, standing)).await;
+                    follow(place, authorization, &mut rights).await;
+                    let took = place.ask(named(asked, authorization)).await;
                     if took >= COSTLY {
                         // The others get most of the sheet's time.
                         sleep(took * PAUSE_FACTOR).await;
                     }
                 }
-                Err(error) => place.refuse(Refusal::Bad(error.to_string())).await,
+                Err(error) => place.refuse(error).await,
             },
             Ok(Message::Binary(_)) => {
                 return Some(CloseReason::Refused("a sheet speaks JSON in text frames".into()));
@@ -139,17 +139,17 @@ async fn read(
 }
 
 /// Tells the sheet if the rights of the browser have changed.
-async fn follow(place: &Place, standing: &Standing, rights: &mut Rights) {
-    if *rights != standing.rights() {
-        *rights = standing.rights();
+async fn follow(place: &Place, authorization: &Authorization, rights: &mut Rights) {
+    if *rights != authorization.rights() {
+        *rights = authorization.rights();
         place.allow(*rights).await;
     }
 }
 
 /// Puts the name of the token, if it has one, into what the browser says about its person.
-fn named(mut asked: Numbered, standing: &Standing) -> Numbered {
-    let identity = standing.grant().identity.as_ref();
-    if let Request::Person { name, .. } = &mut asked.request
+fn named(mut asked: Numbered, authorization: &Authorization) -> Numbered {
+    let identity = authorization.claims().identity.as_ref();
+    if let Request::View(ViewRequest::Person { name, .. }) = &mut asked.request
         && let Some(own) = identity.and_then(|identity| identity.name.as_ref())
     {
         name.clone_from(own);
@@ -159,7 +159,7 @@ fn named(mut asked: Numbered, standing: &Standing) -> Numbered {
 
 /// Sends the latest state whenever the browser has read the last one.
 async fn write(
-    screen: &Screen,
+    view_outbox: &ViewOutbox,
     sink: &mut SplitSink<WebSocket, Message>,
     pulse: Pulse,
 ) -> Option<CloseReason> {
@@ -169,12 +169,12 @@ async fn write(
         let next = async {
             tokio::select! {
                 biased;
-                next = screen.next() => Some(next),
+                next = view_outbox.next() => Some(next),
                 _ = pings.tick() => None,
             }
         };
         let message = match pulse.during(sink, pin!(next)).await {
-            Some(Next::Frame(frame)) => Message::Text(frame.into()),
+            Some(Next::Update(frame)) => Message::Text(frame.into()),
             Some(Next::Close(reason)) => return Some(reason),
             Some(Next::Nothing) => continue,
             None => Message::Ping(Bytes::new()),

@@ -2,11 +2,11 @@
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
+use rustidocs_editor::bounds::filled;
+use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
-use super::bounds::filled;
-use super::frame::Summary;
-use super::viewer::Selected;
+use super::view_update::Summary;
 
 /// Makes summaries. Many people may have selected much while others type, so each tick allows only so many
 /// cells.
@@ -37,21 +37,23 @@ impl Summaries {
         &mut self,
         workbook: &Workbook,
         values: &Values,
-        selected: &Selected,
+        selected: &SelectedCells,
         used: impl FnOnce(&Sheet) -> Position,
     ) -> Result<Option<Summary>, Later> {
         let Some(sheet) = workbook.sheet(&selected.sheet) else { return Ok(None) };
-        let Some(area) = selected.positions(sheet).map(|selection| selection.area()) else { return Ok(None) };
-        if area.cells() < 2 {
+        let Some(range) = selected.positions(sheet).map(|selection| selection.range()) else {
+            return Ok(None);
+        };
+        if range.cells() < 2 {
             return Ok(None);
         }
-        let area = filled(area, used(sheet));
-        if area.cells() > SUMMED_CELLS_MAX {
+        let range = filled(range, used(sheet));
+        if range.cells() > SUMMED_CELLS_MAX {
             return Ok(Some(Summary::default()));
         }
-        self.cells_left = self.cells_left.checked_sub(area.cells()).ok_or(Later)?;
+        self.cells_left = self.cells_left.checked_sub(range.cells()).ok_or(Later)?;
         let show = |number| format::show(number, None, &workbook.input_context().locale);
-        let summary = values.summary(sheet, area);
+        let summary = values.summary(sheet, range);
         Ok(Some(summary.map_or_else(Summary::default, |summary| Summary {
             sum: show(summary.sum),
             average: show(summary.average()),
@@ -74,10 +76,10 @@ mod tests {
         let workbook = document.workbook();
         let sheet = workbook.sheet("s0").unwrap();
         let key = |row| sheet.key_at(row, 0).unwrap();
-        let selected = |last| Selected { sheet: "s0".into(), active: key(0), extent: key(last) };
+        let selected = |last| SelectedCells { sheet: "s0".into(), active: key(0), extent: key(last) };
         let (column, few) = (selected(Axis::Row.lines() - 1), selected(1));
         let (values, mut summaries) = (Values::default(), Summaries::default());
-        let mut count = |selected: &Selected| {
+        let mut count = |selected: &SelectedCells| {
             let used = |sheet: &Sheet| values.used(sheet);
             let summary = summaries.of(workbook, &values, selected, used);
             summary.map(|summary| summary.map(|summary| (summary.sum, summary.count)))

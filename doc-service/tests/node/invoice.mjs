@@ -27,6 +27,15 @@ const requests = {
     await saved(page)
   },
 
+  /** Types a text at a cell, and presses keys. They have the names of X11. */
+  async press ({ at, text, keys }) {
+    const names = { Return: 'Enter', Down: 'ArrowDown', ctrl: 'Control', shift: 'Shift', alt: 'Alt', space: 'Space' }
+    await goTo(page, at)
+    await page.keyboard.type(text)
+    for (const key of keys) await page.keyboard.press(key.replace(/\w+/g, name => names[name] ?? name))
+    await saved(page)
+  },
+
   async insertRow ({ at }) {
     await cell(page, at).click({ button: 'right' })
     await choose('Insert rows above')

@@ -225,6 +225,23 @@ const requests = {
     await bothShow('A3', '42')
   },
 
+  /** An open formula stays with its cells too. */
+  async followFormula () {
+    await goTo(ben, 'J9')
+    await ben.keyboard.type('10\n20\n30\n=SUM(J9:J11')
+    await bothShow('J11', '30')
+    await cell(ana, 'A8').click({ button: 'right' })
+    await ana.getByRole('menuitem', { name: 'Insert rows above' }).click()
+    await until('the formula has followed', async () => (await bar(ben).inputValue()) === '=SUM(J10:J12')
+    await ben.keyboard.type(')\n')
+    await bothShow('J13', '60')
+    await ben.keyboard.press('ArrowUp')
+    for (let row = 0; row < 3; row++) await ben.keyboard.press('Shift+ArrowUp')
+    await ben.keyboard.press('Delete')
+    await bothShow('J10', '')
+    await ana.keyboard.press('Control+z')
+  },
+
   /** A chart shows the values of everybody. Keys move and delete it, and undo brings it back. */
   async drawChart () {
     await goTo(ana, 'K1')

@@ -53,7 +53,9 @@ fn people_fill_one_sheet_together_in_the_browser() {
     ["typeTogether", "sayCell", "undoOwn", "pasteAndCopy", "sumUpAndFind", "format", "typeFormula"]
         .into_iter()
         .for_each(&mut does);
-    ["useCellTools", "insertRows", "drawChart", "addSheet", "sortAndFilter"].into_iter().for_each(&mut does);
+    ["useCellTools", "insertRows", "followFormula", "drawChart", "addSheet", "sortAndFilter"]
+        .into_iter()
+        .for_each(&mut does);
     stage.service.kill();
     does("typeOffline");
     stage.service.start();

@@ -92,3 +92,19 @@ fn of_two_services_one_answers() {
         assert!(message.contains("\"op\""), "a second answer: {message}");
     }
 }
+
+#[test]
+fn a_resp_only_client_appends_a_row_and_reads_a_total() {
+    let stage = Stage::ours();
+    let (mut publisher, mut listener) = (stage.cluster.node(1).wire(), stage.cluster.node(2).wire());
+    listener.call(&["SUBSCRIBE", "docs:control"]);
+    let mut ask = |request: Value| ask(&mut publisher, &mut listener, &request);
+    ask(json!({ "id": "1", "op": "create", "kind": "sheet", "document": "shop" }));
+    let commands = json!([{ "do": "append_rows", "values": [[3, "=SUM(A:A)"], [4]] }]);
+    let edited = ask(json!({ "id": "2", "op": "edit", "document": "shop", "commands": commands }));
+    assert_eq!(edited["ok"]["results"], json!([{ "range": "Sheet1!A1:B2" }]));
+    let read = ask(json!({ "id": "3", "op": "values", "document": "shop", "range": "B1" }));
+    assert_eq!((&read["ok"]["values"], &read["ok"]["revision"]), (&json!([[7]]), &edited["ok"]["revision"]));
+    let stale = json!({ "id": "4", "op": "edit", "document": "shop", "commands": commands, "if_match": "0" });
+    assert!(ask(stale)["error"].as_str().unwrap().contains("has changed"));
+}

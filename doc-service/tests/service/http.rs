@@ -119,7 +119,7 @@ fn a_long_list_comes_in_pages_the_latest_changed_first() {
     let newest_first: Vec<String> = (0..25).rev().map(|number| format!("d{number:02}")).collect();
     assert_eq!(all, newest_first);
     assert_eq!((page("&offset=25"), page("&limit=0")), (Vec::<String>::new(), Vec::new()));
-    assert_eq!(page("&limit=18446744073709551615").len(), 25);
+    assert_eq!(page("&limit=1000").len(), 25);
     assert_eq!(
         request(service, "GET", "/documents", None).json()["documents"],
         json!([]),
@@ -228,6 +228,9 @@ async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() 
         ("POST /files?decimal=x", "decimal"),
         ("POST /files?separator=ab", "separator"),
         ("POST /files?locale=German", "de_DE"),
+        ("POST /files?locale=xx", "de_DE"),
+        ("GET /documents?limit=1001", "offset"),
+        ("GET /licences?x=1", "no parameters"),
         ("GET /access?id=budget", "id"),
         ("GET /links/budget?role=read", "role"),
         ("POST /links/budget?role=read", "role"),
@@ -247,4 +250,13 @@ async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() 
     }
     let closed = Ws::connect(&stage.address(), "notes?tokn=1").await.wait_closed().await;
     assert!(closed.code == 4404 && closed.reason.contains("tokn"), "{closed:?}");
+}
+
+#[test]
+fn a_text_that_a_redis_client_has_set_is_renamed_without_being_opened() {
+    let stage = Stage::ours();
+    crate::support::resp::owner(&stage.cluster, "loose").call(&["SET", "doc:{loose}", "words"]);
+    let renamed = request(&stage.service, "PATCH", "/documents/loose", Some(json!({ "title": "Found" })));
+    assert_eq!(renamed.json()["title"], "Found", "{renamed:?}");
+    assert_eq!(request(&stage.service, "GET", "/documents?limit=1001", None).status, 400);
 }

@@ -19,6 +19,7 @@
 //!   trimming, crashes. `hostile`: bad bytes and slow clients.
 //! - `memory`: the bound on the memory of documents.
 //! - `foreign`: clients that use only RESP. `control`: `docs:control`. `http`: documents by HTTP.
+//! - `api`: programs read and write values, rows, commands and whole documents.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
 //! - `roots`: data beside the text or the sheets of a document.
@@ -31,6 +32,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod alone;
+mod api;
 mod away;
 mod browser;
 mod control;

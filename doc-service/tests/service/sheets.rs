@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rustidocs_document::people::person::PALETTE;
 use rustidocs_sheet::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Area, SheetDocument};
+use rustidocs_sheet::{CellRange, SheetDocument};
 use serde_json::{Value, json};
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX};
 use shared::protocol::Message;
@@ -12,7 +12,7 @@ use shared::rt::time::Instant;
 use shared::testing::wait;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
-use crate::support::browser::{Browser, area};
+use crate::support::browser::{Browser, range};
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
 use crate::support::stage::Stage;
@@ -82,14 +82,30 @@ async fn a_text_goes_to_its_row_though_somebody_inserts_rows_meanwhile() {
     let mut ben = Browser::open(&address, "budget", "Ben").await;
     ana.types("A2", "here").await;
     let row = ana.latest["view"]["rows"][1].clone();
-    ben.does(json!({ "do": "insert", "area": area("A1", "A3"), "axis": "rows" })).await;
+    ben.does(json!({ "do": "insert", "range": range("A1", "A3"), "axis": "rows" })).await;
     // Ana has not looked at what Ben did.
     ana.does(json!({ "do": "type", "at": [row, "c1"], "text": "beside" })).await;
     ben.sees("B5", "beside").await;
     assert_eq!(ben.text("A5"), "here");
-    ben.does(json!({ "do": "delete", "area": area("A5", "A5"), "axis": "rows" })).await;
+    ben.does(json!({ "do": "delete", "range": range("A5", "A5"), "axis": "rows" })).await;
     ana.does(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
     assert_eq!(ana.notes[0]["code"], "gone");
+}
+
+#[tokio::test]
+async fn a_formula_gets_the_cells_that_its_author_saw_though_somebody_inserts_a_row_meanwhile() {
+    let stage = stage();
+    let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
+    let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
+    for (cell, number) in [("A1", "10"), ("A2", "20"), ("A3", "30")] {
+        ana.types(cell, number).await;
+    }
+    let (at, seen) = (json!([ana.latest["view"]["rows"][3], "c0"]), ana.number("layout_id"));
+    ben.does(json!({ "do": "insert", "range": "A1", "axis": "rows" })).await;
+    ana.does(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
+    ben.sees("A5", "60").await;
+    ana.does(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
+    assert_eq!(ana.notes[0]["code"], "moved", "nobody knows that layout");
 }
 
 #[tokio::test]
@@ -98,9 +114,9 @@ async fn who_wrote_a_sum_is_told_when_a_sort_comes_that_did_not_know_it() {
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.types("A5", "=SUM(A1:A3)").await;
     let mut offline = SheetDocument::new(7).unwrap();
-    let rows = Area { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
+    let rows = CellRange { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
     let mut ben = Ws::connect(&stage.address(), "budget").await;
-    for update in offline.arrange_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap().updates {
+    for update in offline.sort_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap().updates {
         ben.send(&Message::Update(&update).encode()).await;
     }
     ana.wait("Ana is told", |ana| !ana.notes.is_empty()).await;
@@ -117,15 +133,15 @@ async fn a_sort_a_filter_and_a_copy_wait_for_the_values_of_the_last_edit() {
     }
     // It takes far longer than the next message.
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
-    let table = area("A1", "A3");
+    let table = range("A1", "A3");
     ben.types("C9", &slow(9)).await;
-    ana.does(json!({ "do": "table", "what": "sort", "area": table, "by": [{ "col": 0, "down": false }] }))
+    ana.does(json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }))
         .await;
     ben.sees("A3", "9").await;
     ben.types("C9", &slow(8)).await;
-    ana.does(json!({ "do": "table", "what": "filter", "area": table })).await;
+    ana.does(json!({ "do": "table", "what": "filter", "range": table })).await;
     ben.types("C9", &slow(7)).await;
-    ana.say(json!({ "do": "copy", "sheet": FIRST_SHEET, "area": table })).await;
+    ana.say(json!({ "do": "copy", "sheet": FIRST_SHEET, "range": table })).await;
     ana.say(json!({ "do": "sync", "mark": 1 })).await;
     ana.wait("everything is answered", |ana| ana.number("synced") == 1).await;
     assert_eq!(ana.latest["copied"]["text"].as_str().map(str::trim_end), Some("2\n3\n7"));
@@ -141,7 +157,7 @@ async fn a_view_tells_what_its_cells_hold_also_after_rows_of_another_sheet_have_
     for (cell, text) in [("A1", "plain"), ("A2", "=Sheet2!A1"), ("A3", &"long".repeat(200))] {
         ana.types(cell, text).await;
     }
-    ana.does(json!({ "do": "insert", "sheet": other, "area": area("A1", "A1"), "axis": "rows" })).await;
+    ana.does(json!({ "do": "insert", "sheet": other, "range": range("A1", "A1"), "axis": "rows" })).await;
     let cells = ana.latest["view"]["cells"].as_array().unwrap().iter();
     let held: Vec<Value> = cells.map(|cell| json!([cell["typed"], cell["long"]])).collect();
     assert_eq!(json!(held), json!([[null, null], ["=Sheet2!A2", null], [null, true]]));
@@ -162,7 +178,7 @@ async fn everybody_sees_who_has_selected_what() {
     ana.wait("Ana sees the selection", |ana| {
         let people = ana.latest["people"].as_array().unwrap();
         let person = people.iter().find(|person| person["name"] == "Person 7");
-        people.len() == 20 && person.is_some_and(|person| person["area"] == area("B2", "C4"))
+        people.len() == 20 && person.is_some_and(|person| person["range"] == range("B2", "C4"))
     })
     .await;
     // All of them say the same colour.
@@ -194,19 +210,19 @@ async fn cells_are_copied_moved_and_pasted_from_other_programs() {
     ana.types("A1", "1.5").await;
     ana.types("B1", "=A1*2").await;
     ana.sees("B1", "3").await;
-    ana.does(json!({ "do": "copy", "area": area("A1", "B1") })).await;
+    ana.does(json!({ "do": "copy", "range": range("A1", "B1") })).await;
     let copied = ana.latest["copied"].clone();
     assert_eq!(copied["text"], "1.5\t3");
     assert!(copied["html"].as_str().unwrap().contains("sdval=\"1.5\""), "{copied}");
-    ana.does(json!({ "do": "paste", "area": area("A3", "A3"), "text": copied["text"] })).await;
+    ana.does(json!({ "do": "paste", "range": range("A3", "A3"), "text": copied["text"] })).await;
     ana.types("A3", "5").await;
     ana.sees("B3", "10").await;
     let table = "<table><tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td><td>x</td></tr></table>";
-    ana.does(json!({ "do": "paste", "area": area("A5", "A5"), "text": "25%\tx", "html": table })).await;
+    ana.does(json!({ "do": "paste", "range": range("A5", "A5"), "text": "25%\tx", "html": table })).await;
     ana.sees("A5", "25%").await;
-    ana.does(json!({ "do": "copy", "area": area("A5", "B5"), "cut": true })).await;
+    ana.does(json!({ "do": "copy", "range": range("A5", "B5"), "cut": true })).await;
     let text = ana.latest["copied"]["text"].clone();
-    ana.does(json!({ "do": "paste", "area": area("D5", "D5"), "text": text })).await;
+    ana.does(json!({ "do": "paste", "range": range("D5", "D5"), "text": text })).await;
     ana.sees("D5", "25%").await;
     assert_eq!((ana.text("A5"), ana.text("E5")), ("", "x"));
 }
@@ -228,8 +244,8 @@ async fn selected_cells_are_summed_up_found_and_filled() {
     ana.wait("the sum follows", has("summary", sum("4.5", "1.5", 3))).await;
     ana.say(json!({ "do": "find", "text": "PAINT" })).await;
     ana.wait("it is found", has("found", json!([1, 1, 0]))).await;
-    assert_eq!(ana.latest["select"], area("A3", "A3"));
-    ana.does(json!({ "do": "fill", "area": area("B1", "B2"), "axis": "rows" })).await;
+    assert_eq!(ana.latest["select"], range("A3", "A3"));
+    ana.does(json!({ "do": "fill", "range": range("B1", "B2"), "axis": "rows" })).await;
     ben.sees("B2", "0").await;
 }
 
@@ -241,7 +257,7 @@ async fn a_persons_own_filter_is_there_again_after_a_lost_connection() {
     for (cell, text) in [("A1", "Age"), ("A2", "30"), ("A3", "20")] {
         ana.types(cell, text).await;
     }
-    let table = |what| json!({ "do": "table", "what": what, "area": area("A1", "A1") });
+    let table = |what| json!({ "do": "table", "what": what, "range": range("A1", "A1") });
     let young = json!({ "do": "table", "what": "condition", "col": "c0", "condition": { "less": "25" } });
     for action in [table("filter"), young] {
         let is_refused = |ana: &Browser| ana.notes.last().is_some_and(|note| note["code"] == "computing");
@@ -273,8 +289,8 @@ async fn rows_are_grouped_and_collapsed_for_everybody() {
     let has =
         |field: &'static str, value: Value| move |page: &Browser| page.latest.get(field) == Some(&value);
     let outline = |change| {
-        let rows = area("A2", "A4");
-        json!({ "do": "table", "what": "outline", "area": rows, "axis": "rows", "change": change })
+        let rows = range("A2", "A4");
+        json!({ "do": "table", "what": "outline", "range": rows, "axis": "rows", "change": change })
     };
     ana.selects("A2", "A4").await;
     ana.does(outline("group")).await;
@@ -282,7 +298,7 @@ async fn rows_are_grouped_and_collapsed_for_everybody() {
     ana.does(outline("collapse")).await;
     ben.wait("Ben sees fewer rows", has("groups", json!([[[1, 3, 1, true]], []]))).await;
     assert_eq!(ben.latest["sizes"]["rows"]["runs"], json!([[1, 3, 0.0]]));
-    ana.wait("the selection has left the rows", has("select", area("A5", "A5"))).await;
+    ana.wait("the selection has left the rows", has("select", range("A5", "A5"))).await;
 }
 
 #[tokio::test]
@@ -308,7 +324,7 @@ async fn numbers_are_copied_as_the_person_who_copies_sees_them() {
     ben.sees("A1", "1,5").await;
     ana.sees("A1", "1.5").await;
     for (person, text) in [(&mut ana, "1.5"), (&mut ben, "1,5")] {
-        person.does(json!({ "do": "copy", "area": area("A1", "A1") })).await;
+        person.does(json!({ "do": "copy", "range": range("A1", "A1") })).await;
         assert_eq!(person.latest["copied"]["text"], text);
     }
 }
@@ -323,23 +339,26 @@ async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
         json!({}),
         json!({ "do": "explode" }),
         json!({ "do": "look", "sheet": "s0", "rows": [0, 1_000_000], "cols": [0, 2] }),
-        json!({ "do": "select", "sheet": "s9", "area": area("A1", "A1") }),
+        json!({ "do": "select", "sheet": "s9", "range": range("A1", "A1") }),
         json!({ "do": "type", "sheet": "s0", "at": [1u64 << 40, 0], "text": "x" }),
     ] {
         let before = mallory.notes.len();
         mallory.say(nonsense.clone()).await;
         mallory.wait(&format!("{nonsense} is refused"), |mallory| mallory.notes.len() > before).await;
     }
-    mallory.does(json!({ "do": "paste", "area": area("L1", "L90"), "text": "x".repeat(100_000) })).await;
+    mallory.does(json!({ "do": "paste", "range": range("L1", "L90"), "text": "x".repeat(100_000) })).await;
     assert_eq!(mallory.notes.len(), 5, "{:?}", mallory.notes.last());
     for (action, code) in [
-        (json!({ "do": "insert", "area": area("A1", "A100000"), "axis": "rows" }), "too_large"),
-        (json!({ "do": "paste", "area": area("A1", "Z9999"), "text": "x" }), "too_large"),
-        (json!({ "do": "paste", "area": area("A1", "Z1048576"), "text": "1\n".repeat(9_999) }), "too_large"),
-        (json!({ "do": "paste", "area": area("A1", "J9999"), "text": "x".repeat(1_000) }), "too_large"),
+        (json!({ "do": "insert", "range": range("A1", "A100000"), "axis": "rows" }), "too_large"),
+        (json!({ "do": "paste", "range": range("A1", "Z9999"), "text": "x" }), "too_large"),
+        (
+            json!({ "do": "paste", "range": range("A1", "Z1048576"), "text": "1\n".repeat(9_999) }),
+            "too_large",
+        ),
+        (json!({ "do": "paste", "range": range("A1", "J9999"), "text": "x".repeat(1_000) }), "too_large"),
         (json!({ "do": "type", "at": [0, 0], "text": format!("={}1", "1+".repeat(5_000)) }), "formula"),
         (json!({ "do": "type", "at": [0, 0], "text": "x".repeat(200_000) }), "too_large"),
-        (json!({ "do": "copy", "area": area("L1", "L90") }), "too_large"),
+        (json!({ "do": "copy", "range": range("L1", "L90") }), "too_large"),
         (json!({ "do": "delete_sheet" }), "last"),
         (json!({ "do": "rename_sheet", "name": "" }), "name"),
     ] {

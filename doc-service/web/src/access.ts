@@ -25,7 +25,7 @@ const ROLES: Role[] = ['read', 'write', 'admin']
 const compared = new Set<string>()
 
 /** Asks what this person may do with a document, or with the list. Tries each token once. */
-export async function access (document = ''): Promise<Access> {
+export async function access(document = ''): Promise<Access> {
   const tokens = tokensFor(document)
   if (tokens.length === 0) return await ask(document, null)
   let refusal: unknown
@@ -52,7 +52,7 @@ export async function access (document = ''): Promise<Access> {
  * Keeps a new token for later visits. It stays in this tab if the person would lose something: the list that
  * they have, or a greater right to the document.
  */
-async function keepUnlessWorse (document: string, token: string, role: Role, others: string[]): Promise<void> {
+async function keepUnlessWorse(document: string, token: string, role: Role, others: string[]): Promise<void> {
   for (const other of others) {
     try {
       const known = await ask(document, other)
@@ -64,7 +64,7 @@ async function keepUnlessWorse (document: string, token: string, role: Role, oth
   keepToken(document, token)
 }
 
-async function ask (document: string, token: string | null): Promise<Access> {
+async function ask(document: string, token: string | null): Promise<Access> {
   const query = document === '' ? '' : `?document=${encodeURIComponent(document)}`
   try {
     return await request<Access>('GET', `/access${query}`, { token })
@@ -75,5 +75,4 @@ async function ask (document: string, token: string | null): Promise<Access> {
 }
 
 /** Returns true if the service does not take the token. */
-const isRefusal = (error: unknown): boolean =>
-  error instanceof RequestError && (error.status === 401 || error.status === 403)
+const isRefusal = (error: unknown): boolean => error instanceof RequestError && (error.status === 401 || error.status === 403)

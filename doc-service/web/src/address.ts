@@ -9,7 +9,7 @@ export const LIST_PATH = `${ROOT}/`
 const PAGES = `${ROOT}/d/`
 
 /** Returns the id of the document at this path, or `null` for the list. */
-export function documentAt (path: string): string | null {
+export function documentAt(path: string): string | null {
   if (!path.startsWith(PAGES)) return null
   try {
     return decodeURIComponent(path.slice(PAGES.length)) || null
@@ -22,7 +22,7 @@ export function documentAt (path: string): string | null {
  * Returns an id as a part of a path. Slashes stay readable, unless a browser would change the path: it
  * resolves `.` and `..`.
  */
-export function inPath (id: string): string {
+export function inPath(id: string): string {
   const segments = id.split('/')
   const changes = segments.some(segment => segment === '' || segment === '.' || segment === '..')
   return changes ? encodeURIComponent(id) : segments.map(encodeURIComponent).join('/')

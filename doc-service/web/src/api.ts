@@ -21,7 +21,7 @@ export interface DocumentInfo {
 export class RequestError extends Error {
   /** The HTTP status; 0 if there was no answer. */
   readonly status: number
-  constructor (status: number, reason: string) {
+  constructor(status: number, reason: string) {
     super(reason)
     this.status = status
   }
@@ -36,43 +36,52 @@ export const WAIT_MS = {
   /** For a search, or a whole document. The service gives up before. */
   work: 35_000,
   /** While a file is sent or made. The service gives up before. */
-  file: 150_000
+  file: 150_000,
 }
 
-interface Options { body?: unknown, document?: string, token?: string | null, wait?: number }
+interface Options {
+  body?: unknown
+  document?: string
+  token?: string | null
+  wait?: number
+}
 
 /** A whole answer. */
-interface Answer { status: number, headers: Headers, content: Blob }
+interface Answer {
+  status: number
+  headers: Headers
+  content: Blob
+}
 
 /** Sends a request. Without `token`, `document` chooses it. Returns the JSON of the answer, or `null`. */
-export async function request<T> (
-  method: string, path: string,
-  { body, document, token = tokenFor(document), wait = method === 'GET' ? WAIT_MS.read : WAIT_MS.change }: Options = {}
+export async function request<T>(
+  method: string,
+  path: string,
+  { body, document, token = tokenFor(document), wait = method === 'GET' ? WAIT_MS.read : WAIT_MS.change }: Options = {},
 ): Promise<T> {
   return await json<T>(await send(method, path, body, token, wait))
 }
 
 /** Reads a document as text. */
-export async function requestText (path: string, document: string): Promise<string> {
+export async function requestText(path: string, document: string): Promise<string> {
   return await (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work)).content.text()
 }
 
 /** Sends a file. Returns the JSON of the answer. */
-export async function upload<T> (path: string, file: Blob): Promise<T> {
+export async function upload<T>(path: string, file: Blob): Promise<T> {
   return await json<T>(await send('POST', path, file, tokenFor(), WAIT_MS.file))
 }
 
 /** Reads a document as a file, and what the file does not keep of it. */
-export async function requestFile (path: string, document: string): Promise<{ content: Blob, notKept: Record<string, number> }> {
+export async function requestFile(path: string, document: string): Promise<{ content: Blob; notKept: Record<string, number> }> {
   const { headers, content } = await send('GET', path, undefined, tokenFor(document), WAIT_MS.file)
   return { content, notKept: JSON.parse(headers.get('x-not-kept') ?? '{}') as Record<string, number> }
 }
 
 /** Returns true if the service, or its cluster, did not answer. A later request may work. */
-export const isAway = (error: unknown): boolean =>
-  error instanceof RequestError && (error.status === 0 || error.status >= 502)
+export const isAway = (error: unknown): boolean => error instanceof RequestError && (error.status === 0 || error.status >= 502)
 
-async function send (method: string, path: string, body: unknown, token: string | null, wait: number): Promise<Answer> {
+async function send(method: string, path: string, body: unknown, token: string | null, wait: number): Promise<Answer> {
   const headers: Record<string, string> = {}
   if (token !== null) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
@@ -84,7 +93,7 @@ async function send (method: string, path: string, body: unknown, token: string 
 }
 
 /** Reads a whole answer. Once it has begun, it may take as long as bytes keep coming. */
-async function exchange (address: string, options: RequestInit, wait: number): Promise<Answer> {
+async function exchange(address: string, options: RequestInit, wait: number): Promise<Answer> {
   const stop = new AbortController()
   let timer = setTimeout(() => stop.abort(), wait)
   try {
@@ -108,13 +117,19 @@ async function exchange (address: string, options: RequestInit, wait: number): P
 
 const json = async <T>({ status, content }: Answer): Promise<T> => (status === 204 ? null : JSON.parse(await content.text())) as T
 
-async function reason (answer: Answer): Promise<string> {
+async function reason(answer: Answer): Promise<string> {
   switch (answer.status) {
-    case 401: return words.noToken
-    case 403: return words.notAllowed
-    case 404: return words.noDocument
-    case 502: case 504: return words.unreachable
-    case 503: return words.clusterAway
+    case 401:
+      return words.noToken
+    case 403:
+      return words.notAllowed
+    case 404:
+      return words.noDocument
+    case 502:
+    case 504:
+      return words.unreachable
+    case 503:
+      return words.clusterAway
   }
   try {
     const { error } = await json<{ error: string }>(answer)

@@ -1,7 +1,7 @@
 // Spreadsheet files: opens them as new documents, and saves sheets as files.
 
 import { documentPath, pagePath } from './address'
-import { requestFile, upload, type DocumentInfo } from './api'
+import { type DocumentInfo, requestFile, upload } from './api'
 import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
 import { words } from './words'
@@ -16,27 +16,36 @@ const ENCODINGS = ['UTF-8', 'windows-1252', 'windows-1250', 'windows-1251', 'UTF
 export type Losses = Partial<Record<keyof typeof words.files.parts, number>>
 
 /** How a text file is written. */
-interface TextForm { encoding: string, separator: string, decimal: string }
+interface TextForm {
+  encoding: string
+  separator: string
+  decimal: string
+}
 
 /** The first rows of a text file. */
-interface Preview { form: TextForm, rows: string[][] }
+interface Preview {
+  form: TextForm
+  rows: string[][]
+}
 
 type Created = DocumentInfo & { not_kept: Losses }
 
 /** Asks for a file, and makes a document from it. */
-export function openFile (): void {
+export function openFile(): void {
   const input = h('input', { type: 'file', accept: ENDINGS })
   input.addEventListener('change', () => {
     const file = input.files?.[0]
     if (file === undefined) return
-    const failed = (error: Error): void => { openDialog(words.files.notOpened(file.name), [h('p', {}, error.message)]) }
+    const failed = (error: Error): void => {
+      openDialog(words.files.notOpened(file.name), [h('p', {}, error.message)])
+    }
     void (/\.(csv|tsv|tab|txt)$/i.test(file.name) ? openText(file) : make(file, {})).catch(failed)
   })
   input.click()
 }
 
 /** Makes a document from a file, and shows it. Before that, the person reads what it does not keep. */
-async function make (file: File, form: Partial<TextForm>): Promise<void> {
+async function make(file: File, form: Partial<TextForm>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
   const { id, not_kept: losses } = await upload<Created>(`/files?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
@@ -45,7 +54,7 @@ async function make (file: File, form: Partial<TextForm>): Promise<void> {
 }
 
 /** Shows the first rows of a text file, and lets the person correct how it is read. */
-async function openText (file: File): Promise<void> {
+async function openText(file: File): Promise<void> {
   const look = async (form: Partial<TextForm>): Promise<Preview> => {
     const query = new URLSearchParams({ preview: 'true', locale: locale(), ...form })
     // The beginning is enough. It is longer than what the service reads of it, so the service finds the end of a line.
@@ -61,13 +70,33 @@ async function openText (file: File): Promise<void> {
   }
   const choice = (label: string, chosen: string, options: Array<[string, string]>): HTMLSelectElement => {
     if (!options.some(([value]) => value === chosen)) options.unshift([chosen, chosen])
-    return h('select', { 'aria-label': label, onchange: () => { void again() } },
-      ...options.map(([value, name]) => h('option', { value, selected: value === chosen }, name)))
+    return h(
+      'select',
+      {
+        'aria-label': label,
+        onchange: () => {
+          void again()
+        },
+      },
+      ...options.map(([value, name]) => h('option', { value, selected: value === chosen }, name)),
+    )
   }
   const { separators, decimals } = words.files
-  const encoding = choice(words.files.encoding, first.form.encoding, ENCODINGS.map(name => [name, name]))
-  const separator = choice(words.files.separator, first.form.separator, [[',', separators.comma], [';', separators.semicolon], ['\t', separators.tab], ['|', '|']])
-  const decimal = choice(words.files.decimal, first.form.decimal, [['.', decimals.point], [',', decimals.comma]])
+  const encoding = choice(
+    words.files.encoding,
+    first.form.encoding,
+    ENCODINGS.map(name => [name, name]),
+  )
+  const separator = choice(words.files.separator, first.form.separator, [
+    [',', separators.comma],
+    [';', separators.semicolon],
+    ['\t', separators.tab],
+    ['|', '|'],
+  ])
+  const decimal = choice(words.files.decimal, first.form.decimal, [
+    ['.', decimals.point],
+    [',', decimals.comma],
+  ])
   const form = (): TextForm => ({ encoding: encoding.value, separator: separator.value, decimal: decimal.value })
   const again = async (): Promise<void> => {
     try {
@@ -79,14 +108,25 @@ async function openText (file: File): Promise<void> {
   }
   show(first)
   const field = (label: string, select: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, select)
-  openDialog(words.files.howToRead(file.name), [
-    h('div', { class: 'file-form' }, field(words.files.encoding, encoding), field(words.files.separator, separator), field(words.files.decimal, decimal)),
-    h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': words.files.preview }, table), trouble
-  ], { label: words.files.open, run: async () => await make(file, form()) })
+  openDialog(
+    words.files.howToRead(file.name),
+    [
+      h(
+        'div',
+        { class: 'file-form' },
+        field(words.files.encoding, encoding),
+        field(words.files.separator, separator),
+        field(words.files.decimal, decimal),
+      ),
+      h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': words.files.preview }, table),
+      trouble,
+    ],
+    { label: words.files.open, run: async () => await make(file, form()) },
+  )
 }
 
 /** Saves a sheet as a file. Before that, the person reads what the file does not keep. */
-export async function saveFile ({ id, title }: DocumentInfo, format: 'xlsx' | 'csv'): Promise<void> {
+export async function saveFile({ id, title }: DocumentInfo, format: 'xlsx' | 'csv'): Promise<void> {
   // An open document shows one of its sheets. A csv file has only that one.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''
@@ -101,17 +141,20 @@ export async function saveFile ({ id, title }: DocumentInfo, format: 'xlsx' | 'c
 }
 
 /** Hands a file to the person. */
-export function save (content: Blob, name: string): void {
+export function save(content: Blob, name: string): void {
   const address = URL.createObjectURL(content)
   h('a', { href: address, download: name.replace(/[/\\]/g, '-') }).click()
   setTimeout(() => URL.revokeObjectURL(address), 10_000)
 }
 
-function notKept (losses: Losses): HTMLElement[] {
+function notKept(losses: Losses): HTMLElement[] {
   const parts = Object.entries(losses) as Array<[keyof typeof words.files.parts, number]>
   const name = (part: keyof typeof words.files.parts, count: number): string => words.files.parts[part]?.(count) ?? part
   return [h('p', {}, words.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 
 /** The person's country as the service knows it, such as `de_DE`. */
-const locale = (): string => navigator.language.replace('-', '_')
+function locale(): string {
+  const { language, region } = new Intl.Locale(navigator.language).maximize()
+  return `${language}_${region ?? ''}`
+}

@@ -21,4 +21,6 @@ const id = documentAt(location.pathname)
 if (id === null) showList()
 else void showDocument(id)
 // A link to the same page brings only another token.
-addEventListener('hashchange', () => { if (takeTokenFromAddress()) location.reload() })
+addEventListener('hashchange', () => {
+  if (takeTokenFromAddress()) location.reload()
+})

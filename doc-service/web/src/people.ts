@@ -1,7 +1,7 @@
 // The people in an open document, by their awareness states.
 
 import type { Awareness } from 'y-protocols/awareness'
-import { PALETTE, person, type Person } from './person'
+import { PALETTE, type Person, person } from './person'
 
 /** Another open window or page on the document. */
 export interface Peer {
@@ -19,7 +19,7 @@ export interface Peer {
  * out colours by this rule (`desktop-client/src/session/colors.rs`), so all show the same: the smallest
  * client id keeps its colour, and the others get the next free one of the palette.
  */
-export function everybody (awareness: Awareness): { self: Person, peers: Peer[] } {
+export function everybody(awareness: Awareness): { self: Person; peers: Peer[] } {
   const all: Peer[] = [...awareness.getStates()]
     .filter(([client, state]) => client === awareness.clientID || state.user !== undefined)
     .map(([client, state]) => {
@@ -43,14 +43,14 @@ export function everybody (awareness: Awareness): { self: Person, peers: Peer[] 
 }
 
 /** Returns people for the header: this person first, and everybody once. */
-export function once (self: Person, peers: Peer[]): Person[] {
+export function once(self: Person, peers: Peer[]): Person[] {
   const people = new Map([self, ...peers.map(peer => peer.person)].map(one => [`${one.color} ${one.name}`, one]))
   return [...people.values()]
 }
 
-function freeColor (wanted: string, taken: Set<string>, said: Set<string>): string {
+function freeColor(wanted: string, taken: Set<string>, said: Set<string>): string {
   if (!taken.has(wanted)) return wanted
-  const start = Math.max(0, PALETTE.indexOf(wanted as typeof PALETTE[number]))
+  const start = Math.max(0, PALETTE.indexOf(wanted as (typeof PALETTE)[number]))
   const free = [...PALETTE.slice(start), ...PALETTE.slice(0, start)].filter(color => !taken.has(color))
   // Colours that nobody wants come first, so that nobody else has to change.
   return free.find(color => !said.has(color)) ?? free[0] ?? wanted

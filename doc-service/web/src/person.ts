@@ -12,7 +12,15 @@ export interface Person {
 
 /** The colours of people: the same as in `desktop-client/src/session/person.rs`. */
 export const PALETTE = [
-  '#5e6c84', '#26a269', '#c64600', '#a51d2d', '#813d9c', '#865e3c', '#007c8a', '#9a1a6b', '#5a6b00'
+  '#5e6c84',
+  '#26a269',
+  '#c64600',
+  '#a51d2d',
+  '#813d9c',
+  '#865e3c',
+  '#007c8a',
+  '#9a1a6b',
+  '#5a6b00',
 ] as const
 
 /** Longest name that is shown, characters. */
@@ -21,37 +29,40 @@ export const NAME_CHARS_MAX = 64
 const STORE = 'name'
 
 /** Makes a person with a name that can be shown. Without a valid colour, the colour depends on the name. */
-export function person (name: unknown, color?: unknown): Person {
-  const shown = [...(typeof name === 'string' ? name : '').replace(/\p{Cc}/gu, '').trim()]
-    .slice(0, NAME_CHARS_MAX).join('') || words.someone
+export function person(name: unknown, color?: unknown): Person {
+  const shown =
+    [...(typeof name === 'string' ? name : '').replace(/\p{Cc}/gu, '').trim()].slice(0, NAME_CHARS_MAX).join('') || words.someone
   const isColor = typeof color === 'string' && /^#[0-9a-f]{6}$/i.test(color)
   return { name: shown, color: isColor ? color.toLowerCase() : paletteColor(shown) }
 }
 
 /** Returns the letters on a person's disc. */
-export function initials ({ name }: Person): string {
+export function initials({ name }: Person): string {
   const parts = name.split(/\s+/).filter(Boolean)
   const last = parts.length > 1 ? parts.at(-1) : undefined
-  return [parts[0], last].map(part => part === undefined ? '' : [...part][0]).join('').toUpperCase()
+  return [parts[0], last]
+    .map(part => (part === undefined ? '' : [...part][0]))
+    .join('')
+    .toUpperCase()
 }
 
 /** Returns the name that this person chose, or one that tells guests apart. */
-export function ownName (): string {
+export function ownName(): string {
   let name = recall(STORE)
   if (name === null) {
-    name = words.guest(10 + crypto.getRandomValues(new Uint8Array(1))[0]! % 90)
+    name = words.guest(10 + (crypto.getRandomValues(new Uint8Array(1))[0]! % 90))
     keepOwnName(name)
   }
   return name
 }
 
 /** Keeps the name for later visits. */
-export function keepOwnName (name: string): void {
+export function keepOwnName(name: string): void {
   keep(STORE, name)
 }
 
 /** The colour of a name (FNV-1a, 64 bits), the same in every window and page. */
-function paletteColor (name: string): string {
+function paletteColor(name: string): string {
   let hash = 0xcbf29ce484222325n
   for (const byte of new TextEncoder().encode(name)) {
     hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)

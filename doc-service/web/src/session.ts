@@ -1,7 +1,7 @@
 // The session: who is at this page, what they may do with the document, and what the page shows of its state.
 
 import type { Access } from './access'
-import { keepOwnName, ownName, person, type Person } from './person'
+import { keepOwnName, ownName, type Person, person } from './person'
 import { tokenFor } from './tokens'
 
 /** What a person may do. */
@@ -45,25 +45,29 @@ export interface Session {
 }
 
 /** Makes the session of a document. */
-export function session (document: string, access: Access, report: Session['report']): Session {
+export function session(document: string, access: Access, report: Session['report']): Session {
   let self = person(access.name ?? ownName())
   const listeners = new Set<() => void>()
   return {
     token: tokenFor(document),
     role: access.role,
     canWrite: access.role !== 'read',
-    get name () { return self.name },
-    get color () { return self.color },
+    get name() {
+      return self.name
+    },
+    get color() {
+      return self.color
+    },
     hasFixedName: access.name !== null,
     report,
-    onPerson (listener) {
+    onPerson(listener) {
       listeners.add(listener)
       return () => listeners.delete(listener)
     },
-    rename (name) {
+    rename(name) {
       self = person(name)
       keepOwnName(self.name)
       listeners.forEach(listener => listener())
-    }
+    },
   }
 }

@@ -3,7 +3,7 @@
 // The service sends a frame every two seconds at least, and long messages in parts. So a slow line is not taken
 // for a silent one: see `shared/src/protocol/pulse.rs`.
 
-import { SILENCE_S_MAX, reachable } from './reach'
+import { reachable, SILENCE_S_MAX } from './reach'
 
 /** First byte of a part of a message. A part without further bytes is a pulse. */
 const PART = 127
@@ -22,7 +22,7 @@ export class Socket {
   readonly OPEN = WebSocket.OPEN
   onopen: (() => void) | null = null
   onmessage: ((event: { data: string | ArrayBuffer }) => void) | null = null
-  onclose: ((event: { code: number, reason: string }) => void) | null = null
+  onclose: ((event: { code: number; reason: string }) => void) | null = null
   /** Called for each part of a message, and for each pulse. */
   onpart: (() => void) | null = null
   private socket: WebSocket | undefined
@@ -32,22 +32,25 @@ export class Socket {
   private isHeard = false
   private isClosed = false
 
-  constructor (address: string) {
+  constructor(address: string) {
     // After failed WebSockets, browsers hold new ones back: Firefox for up to a minute. They do not hold back requests.
     if (failed === 0) this.connect(address)
-    else void reachable().then(() => { if (!this.isClosed) this.connect(address) })
+    else
+      void reachable().then(() => {
+        if (!this.isClosed) this.connect(address)
+      })
   }
 
-  get readyState (): number {
-    return this.isClosed ? WebSocket.CLOSED : this.socket?.readyState ?? WebSocket.CONNECTING
+  get readyState(): number {
+    return this.isClosed ? WebSocket.CLOSED : (this.socket?.readyState ?? WebSocket.CONNECTING)
   }
 
-  send (message: string | Uint8Array<ArrayBuffer>): void {
+  send(message: string | Uint8Array<ArrayBuffer>): void {
     this.socket?.send(message)
   }
 
   /** Ends the connection. No handler is called after this. */
-  close (): void {
+  close(): void {
     this.isClosed = true
     clearInterval(this.watch)
     if (this.socket === undefined) return
@@ -55,17 +58,19 @@ export class Socket {
     this.socket.close()
   }
 
-  private connect (address: string): void {
+  private connect(address: string): void {
     this.socket = new WebSocket(address)
     this.socket.binaryType = 'arraybuffer'
     this.socket.onopen = () => this.onopen?.()
     this.socket.onmessage = ({ data }) => this.take(data as string | ArrayBuffer)
     this.socket.onclose = ({ code, reason }) => this.end(code, reason)
     // Ticks are counted, not the clock: while the page is busy or asleep, frames wait for it.
-    this.watch = setInterval(() => { if (--this.secondsLeft <= 0) this.end(LOST, '') }, 1_000)
+    this.watch = setInterval(() => {
+      if (--this.secondsLeft <= 0) this.end(LOST, '')
+    }, 1_000)
   }
 
-  private take (data: string | ArrayBuffer): void {
+  private take(data: string | ArrayBuffer): void {
     this.secondsLeft = SILENCE_S_MAX
     this.isHeard = true
     failed = 0
@@ -84,7 +89,7 @@ export class Socket {
     this.onmessage?.({ data: isText ? new TextDecoder().decode(whole) : whole.buffer })
   }
 
-  private end (code: number, reason: string): void {
+  private end(code: number, reason: string): void {
     if (!this.isHeard) failed++
     this.close()
     this.onclose?.({ code, reason })

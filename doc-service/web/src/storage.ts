@@ -12,7 +12,7 @@ export const STORAGE_NAME = `rustidocs${ROOT}`
 export const HAS_EDITS = 'edits'
 
 /** Returns what is kept under a name, or `null`. */
-export function recall (name: string, place: Place = 'localStorage'): string | null {
+export function recall(name: string, place: Place = 'localStorage'): string | null {
   try {
     return window[place].getItem(`${STORAGE_NAME}.${name}`)
   } catch {
@@ -21,7 +21,7 @@ export function recall (name: string, place: Place = 'localStorage'): string | n
 }
 
 /** Keeps a value, or forgets it for `null`. Returns false if the browser refuses. */
-export function keep (name: string, value: string | null, place: Place = 'localStorage'): boolean {
+export function keep(name: string, value: string | null, place: Place = 'localStorage'): boolean {
   try {
     if (value === null) window[place].removeItem(`${STORAGE_NAME}.${name}`)
     else window[place].setItem(`${STORAGE_NAME}.${name}`, value)

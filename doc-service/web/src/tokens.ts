@@ -4,7 +4,7 @@
 // visits: see `access.ts`. A token of a document is stronger than the one of the workspace.
 
 import { documentAt } from './address'
-import { keep, recall, type Place } from './storage'
+import { keep, type Place, recall } from './storage'
 
 const STORE = 'tokens'
 
@@ -22,18 +22,18 @@ class Store {
   tokens: Tokens = new Map()
   private isKept = true
 
-  constructor (private readonly place: Place) {
+  constructor(private readonly place: Place) {
     this.tokens = this.read()
   }
 
-  change (edit: (tokens: Tokens) => void): void {
+  change(edit: (tokens: Tokens) => void): void {
     // Another tab may have changed them.
     if (this.isKept) this.tokens = this.read()
     edit(this.tokens)
     this.isKept = keep(STORE, JSON.stringify(Object.fromEntries(this.tokens)), this.place)
   }
 
-  private read (): Tokens {
+  private read(): Tokens {
     try {
       const stored = JSON.parse(recall(STORE, this.place) ?? '{}') as Record<string, string>
       return new Map(Object.entries(stored).filter(([, token]) => TOKEN.test(token)))
@@ -53,7 +53,7 @@ const accepted: Tokens = new Map()
  * Takes the token out of the address of this page, so that nobody copies it with the address. Returns true if
  * there was one.
  */
-export function takeTokenFromAddress (): boolean {
+export function takeTokenFromAddress(): boolean {
   const token = location.hash.slice(1)
   if (!TOKEN.test(token)) return false
   ofTab.change(tokens => tokens.set(documentAt(location.pathname) ?? '', token))
@@ -62,18 +62,18 @@ export function takeTokenFromAddress (): boolean {
 }
 
 /** Returns all tokens that may be good for a document, or for the list. The strongest is the first. */
-export function tokensFor (document = ''): string[] {
+export function tokensFor(document = ''): string[] {
   const found = [document, ''].flatMap(name => [ofTab.tokens.get(name), ofBrowser.tokens.get(name)])
   return [...new Set(found)].filter(token => token !== undefined)
 }
 
 /** Returns the token for a document, or for the list. */
-export function tokenFor (document = ''): string | null {
+export function tokenFor(document = ''): string | null {
   return accepted.get(document) ?? tokensFor(document)[0] ?? null
 }
 
 /** Uses a token that the service accepts. Forgets the stronger ones of this document, which it refused. */
-export function useToken (document: string, token: string, refused: string[]): void {
+export function useToken(document: string, token: string, refused: string[]): void {
   accepted.set(document, token)
   for (const store of [ofTab, ofBrowser]) {
     if (refused.includes(store.tokens.get(document) ?? '')) store.change(tokens => tokens.delete(document))
@@ -84,7 +84,7 @@ export function useToken (document: string, token: string, refused: string[]): v
 export const isOnlyInTab = (document: string, token: string): boolean => ofTab.tokens.get(document) === token
 
 /** Keeps a token of this tab for later visits. */
-export function keepToken (document: string, token: string): void {
+export function keepToken(document: string, token: string): void {
   ofBrowser.change(tokens => {
     tokens.delete(document)
     tokens.set(document, token)

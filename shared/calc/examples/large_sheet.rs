@@ -11,8 +11,8 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use rustidocs_calc::Calculator;
-use rustidocs_sheet::{Area, Position, SheetDocument};
+use rustidocs_calc::EvaluatorClient;
+use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
 fn main() {
     let number = |at, usual| std::env::args().nth(at).map_or(usual, |text| text.parse().expect("a number"));
@@ -33,12 +33,12 @@ fn main() {
     }
     let mut ana = SheetDocument::new(7).expect("a sheet");
     let sheet = ana.workbook().sheets()[0].id().clone();
-    let first = Area::cell(Position::default());
-    let mut calculator = Calculator::spawn_with(None, || {}).expect("a calculator");
-    calculator.load(ana.workbook());
+    let first = CellRange::cell(Position::default());
+    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).expect("a calculator");
+    evaluator.load(ana.workbook());
 
     let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("a paste"));
-    step("calculator", || calculator.follow(ana.workbook(), &pasted.changes));
+    step("calculator", || evaluator.follow(ana.workbook(), &pasted.changes));
     let bytes: usize = pasted.updates.iter().map(Vec::len).sum();
     println!("{:>14} {bytes} bytes in {} updates", "", pasted.updates.len());
     let mut ben = SheetDocument::new(8).expect("a sheet");
@@ -57,12 +57,12 @@ fn main() {
         .collect();
     let formulas: Vec<(Position, &str)> = formulas.iter().map(|(at, text)| (*at, &text[..])).collect();
     let typed = step("chain", || ana.type_all(&sheet, &formulas).expect("formulas"));
-    let computed = |calculator: &Calculator| {
-        let _ = calculator.wait(Duration::from_secs(60)).expect("values");
+    let computed = |evaluator: &EvaluatorClient| {
+        let _ = evaluator.wait(Duration::from_secs(60)).expect("values");
     };
     step("first values", || {
-        calculator.follow(ana.workbook(), &typed.changes);
-        computed(&calculator);
+        evaluator.follow(ana.workbook(), &typed.changes);
+        computed(&evaluator);
     });
     let in_chain = |dependents: usize| Position { row: chain.saturating_sub(dependents + 1), col: 0 };
     let beside = Position { row: 4, col: 2 };
@@ -76,8 +76,8 @@ fn main() {
         let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
         let edit = ana.type_into(&sheet, at, &text).expect("an edit");
         step(name, || {
-            calculator.follow(ana.workbook(), &edit.changes);
-            computed(&calculator);
+            evaluator.follow(ana.workbook(), &edit.changes);
+            computed(&evaluator);
         });
     }
 }

@@ -9,8 +9,8 @@ use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 use shared::testing::{cases, wait};
 
-use super::computer::{Batch, Computer};
-use super::{Calculator, CellInput, Input, Value, WorkbookInput};
+use super::evaluator::{Batch, Evaluator};
+use super::{CellInput, EvaluatorClient, Input, Value, WorkbookInput};
 
 /// Formulas whose cells are known. `@` is a column.
 const KNOWN: &[&str] = &[
@@ -67,11 +67,11 @@ fn edit() -> impl Strategy<Value = (usize, Position, String)> {
     )
 }
 
-/// Compares a calculator that follows edits with one that gets the whole workbook after each.
+/// Compares an evaluator that follows edits with one that gets the whole workbook after each.
 fn compare(edits: Vec<(usize, Position, String)>) {
     let mut document = SheetDocument::new(1).unwrap();
     let sheets = [FIRST_SHEET.into(), document.add_sheet(None).unwrap().0];
-    let [mut following, mut loading] = [(); 2].map(|()| Calculator::spawn_with(None, || {}).unwrap());
+    let [mut following, mut loading] = [(); 2].map(|()| EvaluatorClient::spawn_with(None, || {}).unwrap());
     following.load(document.workbook());
     for (sheet, at, text) in edits {
         let edit = document.type_into(&sheets[sheet], at, &text).unwrap();
@@ -105,11 +105,11 @@ fn an_edit_in_a_chain_computes_only_the_formulas_after_it_and_volatile_ones() {
         document.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("=A{row}+1")).unwrap();
     }
     document.type_into(FIRST_SHEET, Position { row: 60, col: 0 }, "=NOW()*0").unwrap();
-    let mut computer = Computer::default();
+    let mut evaluator = Evaluator::default();
     let load = Some(Arc::new(WorkbookInput::of(document.workbook())));
-    computer.compute(Batch { load, edits: Vec::new() }).unwrap();
+    evaluator.compute(Batch { load, edits: Vec::new() }).unwrap();
     let edits = vec![(0, CellInput { row: 48, col: 0, input: Input::Formula("=A48*2".into()) })];
-    let outcome = computer.compute(Batch { load: None, edits }).unwrap();
+    let outcome = evaluator.compute(Batch { load: None, edits }).unwrap();
     let values: Vec<_> = outcome.values.into_iter().map(|one| (one.row, one.value)).collect();
     assert_eq!(values, [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, Value::Number(number))));
 }

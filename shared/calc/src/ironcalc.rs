@@ -7,9 +7,9 @@ use ironcalc_base::cell::CellValue;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, SpillValue};
 
-use super::excerpt::{Excerpt, cell};
+use super::dependency_graph::DependencyGraph;
 use super::input::{CellInput, Input, WorkbookInput, engine_name};
-use super::reads::Reads;
+use super::partial_recalculation::{PartialRecalculation, cell};
 use super::rewrite::{Rewriter, has_groups, leaving};
 use super::subtotals::{Skipped, without_skipped};
 use super::value::Value;
@@ -31,18 +31,28 @@ pub struct IronCalc {
     rewriter: Rewriter,
     /// For each shared formula, by sheet and in the engine's order: true if it may have several values.
     spills: Vec<Vec<bool>>,
-    reads: Reads,
+    reads: DependencyGraph,
     /// For each sheet, the rows that `SUBTOTAL` leaves out.
     skipped: Vec<Skipped>,
 }
 
 impl IronCalc {
     /// Makes an engine with one empty sheet.
+    ///
+    /// # Errors
+    ///
+    /// [`EngineFailed`] if IronCalc cannot create an empty workbook.
     pub fn new() -> Result<IronCalc, EngineFailed> {
         let mut model = Model::new_empty("workbook", "en", "UTC", "en").map_err(EngineFailed)?;
         model.set_max_evaluation_stack(super::STACK_BYTES / 4);
         let rewriter = Rewriter::new(model.workbook.get_worksheet_names());
-        Ok(IronCalc { model, rewriter, spills: Vec::new(), reads: Reads::default(), skipped: Vec::new() })
+        Ok(IronCalc {
+            model,
+            rewriter,
+            spills: Vec::new(),
+            reads: DependencyGraph::default(),
+            skipped: Vec::new(),
+        })
     }
 
     /// Computes only the formulas in these cells and those that depend on them, and returns their sheets,
@@ -57,11 +67,11 @@ impl IronCalc {
         let edited = edits.iter().map(|(sheet, cell)| address(*sheet, cell.row, cell.col));
         let mut formulas = self.reads.dependents(edited.collect())?;
         formulas.retain(|at| cell(&self.model, *at).is_some_and(|cell| cell.get_formula().is_some()));
-        let excerpt = Excerpt::enter(&mut self.model, &formulas)?;
+        let partial_recalculation = PartialRecalculation::enter(&mut self.model, &formulas)?;
         self.evaluate();
         let places =
             formulas.iter().map(|(sheet, row, col)| (*sheet as usize, *row as usize - 1, *col as usize - 1));
-        excerpt.leave(&mut self.model, &formulas).then(|| places.collect())
+        partial_recalculation.leave(&mut self.model, &formulas).then(|| places.collect())
     }
 
     fn put(&mut self, sheet: usize, row: usize, col: usize, input: &Input) -> Result<(), EngineFailed> {
@@ -79,9 +89,9 @@ impl IronCalc {
                     .map_err(EngineFailed);
             }
             Input::Nothing => {
-                let area =
+                let range =
                     ironcalc_base::expressions::types::Area { sheet, row, column: col, width: 1, height: 1 };
-                model.range_clear_contents(&area)
+                model.range_clear_contents(&range)
             }
         };
         done.map_err(EngineFailed)

@@ -3,35 +3,37 @@
 //! # Layout
 //!
 //! - [`Engine`]: interface of a spreadsheet engine. [`ironcalc`] implements it with ironcalc_base.
-//! - `reads`: cells that formulas read. `excerpt`: computes only the formulas that depend on an edit.
+//! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
+//!   depend on an edit.
 //! - `rewrite`: replaces formulas that ironcalc computes wrongly by equal ones that it computes correctly.
 //! - [`input`]: input of an engine: cells by position, formulas with addresses. [`subtotals`]: the rows that
 //!   `SUBTOTAL` leaves out.
 //! - [`value`]: values of cells.
-//! - [`computer`]: an engine together with its workbook. It limits the size of the result.
-//! - [`process`]: a computer in a separate process, with limited memory and time. [`wire`]: their messages.
-//! - [`calculator`]: computes changes without blocking the caller. It restarts an engine that has ended.
+//! - [`evaluator`]: an engine together with its workbook. It limits the size of the result.
+//! - [`process`]: an evaluator in a separate process, with limited memory and time. [`wire`]: their messages.
+//! - [`evaluator_client`]: computes changes without blocking the caller. It restarts an engine that has
+//!   ended.
 //! - [`view`]: all that is derived from values.
 
-pub mod calculator;
-pub mod computer;
-mod excerpt;
+mod dependency_graph;
+pub mod evaluator;
+pub mod evaluator_client;
 pub mod input;
 pub mod ironcalc;
+mod partial_recalculation;
 pub mod process;
-mod reads;
 mod rewrite;
 pub mod subtotals;
 pub mod value;
 pub mod view;
 pub mod wire;
 
-pub use calculator::Calculator;
+pub use evaluator_client::EvaluatorClient;
 pub use input::{CellInput, Input, WorkbookInput};
 pub use process::{Program, serve_if_asked};
 pub use rewrite::functions::repeats_for_each;
 pub use value::{Value, Values};
-pub use view::look::Look;
+pub use view::rendered::RenderedCell;
 
 /// Stack size of the engine's thread, bytes. It is address space, not memory. An engine parses recursively,
 /// with about 3 KiB for each level. The worst formulas have 8192 characters and several levels for each
@@ -41,9 +43,17 @@ pub const STACK_BYTES: usize = 256 * 1024 * 1024;
 /// A spreadsheet engine. Rows, columns and sheets are given by their positions, from 0.
 pub trait Engine {
     /// Replaces everything by a workbook.
+    ///
+    /// # Errors
+    ///
+    /// [`EngineFailed`] if the engine refuses a sheet or a cell.
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed>;
 
     /// Replaces the content of one cell.
+    ///
+    /// # Errors
+    ///
+    /// [`EngineFailed`] if the engine refuses the cell, for example because its sheet does not exist.
     fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineFailed>;
 
     /// Computes every formula.

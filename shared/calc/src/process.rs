@@ -19,10 +19,10 @@ use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, setrlimit};
 use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
 
-use super::computer::{Batch, Computer, Outcome};
+use super::evaluator::{Batch, Evaluator, Outcome};
 use super::{STACK_BYTES, wire};
 
-/// Argument that starts a program as a calculator. Two limits follow: bytes of memory, and seconds for each
+/// Argument that starts a program as an evaluator. Two limits follow: bytes of memory, and seconds for each
 /// calculation.
 pub const FLAG: &str = "--calculator";
 
@@ -34,14 +34,14 @@ const FRAME_BYTES_MAX: u32 = 1 << 30;
 
 const _: () = assert!(CALCULATED_CELLS_MAX * 24 < FRAME_BYTES_MAX as usize);
 
-/// This program, if its main function supports starting it as a calculator.
+/// This program, if its main function supports starting it as an evaluator.
 static PROGRAM: OnceLock<Program> = OnceLock::new();
 
 /// Work of a separate process: makes what answers the requests, one after the other. The process ends when
 /// there is no answer.
 pub type Work = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
 
-/// A program that can run as a calculator, and its limits.
+/// A program that can run as an evaluator, and its limits.
 #[derive(Debug, Clone)]
 pub struct Program {
     /// Path of the program.
@@ -64,7 +64,7 @@ impl Program {
     }
 }
 
-/// Runs this process as a calculator if it was started as one, and returns its exit code. A program that
+/// Runs this process as an evaluator if it was started as one, and returns its exit code. A program that
 /// shows sheets must call this first in its main function. A program that does not call it, such as a test or
 /// a benchmark, computes on its own thread without limits.
 pub fn serve_if_asked() -> Option<ExitCode> {
@@ -72,11 +72,11 @@ pub fn serve_if_asked() -> Option<ExitCode> {
     // the program runs.
     let _ = PROGRAM.set(Program::new("/proc/self/exe".into()));
     serve_as(FLAG, || {
-        let mut computer = Computer::default();
+        let mut evaluator = Evaluator::default();
         Box::new(move |bytes| {
             let batch = wire::decode_batch(&bytes).ok()?;
             drop(bytes);
-            Some(wire::encode_values(&computer.compute(batch).ok()?))
+            Some(wire::encode_values(&evaluator.compute(batch).ok()?))
         })
     })
 }
@@ -160,11 +160,19 @@ struct Held {
 
 impl EngineProcess {
     /// Starts the process.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot run the program, or gives no pipes to it.
     pub fn start(program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
         EngineProcess::start_as(FLAG, program, handle)
     }
 
     /// Starts the process for the work that belongs to this flag, see [`serve_as`].
+    ///
+    /// # Errors
+    ///
+    /// The system cannot run the program, or gives no pipes to it.
     pub fn start_as(flag: &str, program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
         let mut command = Command::new(&program.path);
         command.arg(flag).arg(program.memory_bytes.to_string()).arg(program.seconds.to_string());
@@ -181,14 +189,21 @@ impl EngineProcess {
         Ok(EngineProcess { input, output, handle: handle.clone() })
     }
 
-    /// Sends a batch and waits for the values. The process limits its own time. An error means that it is
-    /// gone.
+    /// Sends a batch and waits for the values. The process limits its own time.
+    ///
+    /// # Errors
+    ///
+    /// The process is gone, for example because it exceeded a limit, or its answer is malformed.
     pub fn compute(&mut self, batch: &Batch) -> Result<Outcome> {
         let values = self.ask(&wire::encode_batch(batch))?;
         wire::decode_values(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
     }
 
-    /// Sends a request and waits for the answer. An error means that the process is gone.
+    /// Sends a request and waits for the answer.
+    ///
+    /// # Errors
+    ///
+    /// The process is gone, for example because it exceeded a limit.
     pub fn ask(&mut self, request: &[u8]) -> Result<Vec<u8>> {
         write_frame(&mut self.input, request)?;
         read_frame(&mut self.output)

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use rustidocs_sheet::address::cell_name;
 use rustidocs_sheet::formula::scan::{Piece, scan};
-use rustidocs_sheet::{Area, Sheet};
+use rustidocs_sheet::{CellRange, Sheet};
 
 use super::input::place_of;
 
@@ -87,7 +87,7 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[Skipped]) -
         if rows.is_empty() {
             out.push_str(typed);
         } else {
-            push_others(&mut out, sheet, Area::from(target), rows);
+            push_others(&mut out, sheet, CellRange::from(target), rows);
         }
     }
     Some(out)
@@ -127,15 +127,15 @@ fn leaves_out(function: &str, arguments: &str) -> Option<bool> {
     }
 }
 
-/// Writes the part of an area that is in none of these rows.
-fn push_others(out: &mut String, sheet: Option<&str>, area: Area, rows: &[Range<u32>]) {
-    let (mut next, end) = (area.first_row, area.last_row + 1);
+/// Writes the part of a range that is in none of these rows.
+fn push_others(out: &mut String, sheet: Option<&str>, range: CellRange, rows: &[Range<u32>]) {
+    let (mut next, end) = (range.first_row, range.last_row + 1);
     let mut is_first = true;
     let after = std::iter::once(end..end);
     for run in rows.iter().map(|run| run.start as usize..run.end as usize).chain(after) {
         let last = run.start.min(end);
         if next < last {
-            let (one, other) = (cell_name(next, area.first_col), cell_name(last - 1, area.last_col));
+            let (one, other) = (cell_name(next, range.first_col), cell_name(last - 1, range.last_col));
             let comma = if is_first { "" } else { "," };
             let (sheet, sign) = sheet.map_or(("", ""), |sheet| (sheet, "!"));
             // Writing to a string cannot fail.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_sheet::action::{Action, DimensionRange};
 use rustidocs_sheet::address::parse_cell;
 use rustidocs_sheet::csv::{self, TooSparse};
 use rustidocs_sheet::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Area, Axis, CellKey, Edit, Filter, Position, SheetDocument};
+use rustidocs_sheet::{Axis, CellKey, CellRange, Edit, Filter, Position, SheetDocument};
 use shared::limits::{CSV_SEPARATOR_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::view::export;
@@ -16,19 +16,19 @@ const LONG: Duration = Duration::from_secs(60);
 
 struct Fixture {
     document: SheetDocument,
-    calculator: Calculator,
+    evaluator: EvaluatorClient,
 }
 
 impl Fixture {
     fn new() -> Fixture {
         let document = SheetDocument::new(7).unwrap();
-        let mut calculator = Calculator::spawn(|| {}).unwrap();
-        calculator.load(document.workbook());
-        Fixture { document, calculator }
+        let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
+        evaluator.load(document.workbook());
+        Fixture { document, evaluator }
     }
 
     fn did(&mut self, edit: Edit) {
-        self.calculator.follow(self.document.workbook(), &edit.changes);
+        self.evaluator.follow(self.document.workbook(), &edit.changes);
     }
 
     fn put(&mut self, sheet: &str, cell: &str, typed: &str) {
@@ -38,7 +38,7 @@ impl Fixture {
     }
 
     fn shows_in(&self, sheet: &str, cell: &str) -> String {
-        let values = self.calculator.wait(LONG).expect("computed in time");
+        let values = self.evaluator.wait(LONG).expect("computed in time");
         let sheet = self.document.workbook().sheet(sheet).unwrap();
         let (row, col) = parse_cell(cell).unwrap();
         values.shown(sheet, sheet.key_at(row, col).unwrap())
@@ -100,7 +100,7 @@ fn errors_are_shown_in_the_words_of_spreadsheets() {
     }
     fixture.put(FIRST_SHEET, "B1", "1");
     fixture.put(FIRST_SHEET, "B2", "=B1+1");
-    let edit = fixture.document.delete_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+    let edit = fixture.document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
     fixture.did(edit);
     assert_eq!(fixture.shows("B1"), "#REF!");
     let edit = fixture.document.undo().unwrap();
@@ -118,7 +118,7 @@ fn values_follow_edits_moves_other_sheets_and_names() {
     assert_eq!(fixture.shows("A1"), "42");
     fixture.put(&data, "B2", "4");
     assert_eq!(fixture.shows("A1"), "8");
-    let edit = fixture.document.insert_lines(&data, Axis::Row, 0, 3).unwrap();
+    let edit = fixture.document.insert_dimension(&data, Axis::Row, 0, 3).unwrap();
     fixture.did(edit);
     assert_eq!(fixture.shows("A1"), "8");
     let edit = fixture.document.name_formula("Tax", "=A1").unwrap();
@@ -131,7 +131,7 @@ fn values_follow_edits_moves_other_sheets_and_names() {
     fixture.put(FIRST_SHEET, "D2", "=D1/3");
     let edit = fixture
         .document
-        .restyle(FIRST_SHEET, Area::cell(Position { row: 1, col: 3 }), |style| {
+        .restyle(FIRST_SHEET, CellRange::cell(Position { row: 1, col: 3 }), |style| {
             style.number_format = Some("0.0%".into())
         })
         .unwrap();
@@ -238,7 +238,7 @@ fn a_sheet_is_exported_with_its_values() {
     fixture.put(FIRST_SHEET, "A1", "2");
     fixture.put(FIRST_SHEET, "B1", "=A1*3");
     fixture.put(FIRST_SHEET, "A3", "a,b");
-    let values = fixture.calculator.wait(LONG).unwrap();
+    let values = fixture.evaluator.wait(LONG).unwrap();
     let workbook = fixture.document.workbook();
     assert_eq!(export::workbook_to_csv(workbook, &values), "2,6\n,\n\"a,b\",\n");
     let json: serde_json::Value = serde_json::from_str(&export::to_json(workbook, &values)).unwrap();
@@ -280,7 +280,7 @@ fn cells_that_a_formula_fills_are_exported_too() {
         fixture.put(FIRST_SHEET, cell, typed);
     }
     fixture.put(FIRST_SHEET, "F3", "=SEQUENCE(1,2)");
-    let values = fixture.calculator.wait(LONG).unwrap();
+    let values = fixture.evaluator.wait(LONG).unwrap();
     let workbook = fixture.document.workbook();
     assert_eq!(export::workbook_to_csv(workbook, &values), "2,,,,x,,\n3,,4,,,,\n4,,6,,,1,2\n,,8,,,,\n");
     let json: serde_json::Value = serde_json::from_str(&export::to_json(workbook, &values)).unwrap();
@@ -314,7 +314,7 @@ fn hostile_formulas_that_others_stored_cost_nobody_the_process() {
         fixture.document.store_unchecked(FIRST_SHEET, &format!("r{n}:c0"), stored);
     }
     fixture.put(FIRST_SHEET, "B1", "=1+1");
-    fixture.calculator.load(fixture.document.workbook());
+    fixture.evaluator.load(fixture.document.workbook());
     assert_eq!(fixture.shows("B1"), "2");
     assert_eq!(fixture.shows("A1"), "#ERROR!");
     assert_eq!(fixture.shows("A2"), "#ERROR!");
@@ -345,7 +345,7 @@ fn a_subtotal_has_only_the_rows_that_everybody_sees() {
     let edit = fixture.document.act(FIRST_SHEET, &filter).unwrap();
     fixture.did(edit);
     assert_eq!(shown(&fixture), "13 13 15");
-    let hide = Action::Hide(LineRange { axis: Axis::Row, at: 4, count: 1 });
+    let hide = Action::Hide(DimensionRange { axis: Axis::Row, at: 4, count: 1 });
     let edit = fixture.document.act(FIRST_SHEET, &hide).unwrap();
     fixture.did(edit);
     assert_eq!(shown(&fixture), "13 5 15");

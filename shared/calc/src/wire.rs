@@ -1,4 +1,4 @@
-//! Encodes batches and values for the pipe between a calculator and its engine process. Both are the same
+//! Encodes batches and values for the pipe between an evaluator and its engine process. Both are the same
 //! program, so there are no versions. Numbers and texts have lib0's encoding.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
 
-use super::computer::{Batch, Computed, Outcome};
+use super::evaluator::{Batch, Computed, Outcome};
 use super::input::{CellInput, Input, SheetInput, WorkbookInput};
 use super::subtotals::Skipped;
 use super::value::Value;
@@ -60,6 +60,10 @@ pub fn encode_batch(batch: &Batch) -> Vec<u8> {
 }
 
 /// Decodes a batch.
+///
+/// # Errors
+///
+/// [`BadEncoding`] if the bytes end too early, or hold an unknown tag, too large a number or invalid UTF-8.
 pub fn decode_batch(bytes: &[u8]) -> Result<Batch, BadEncoding> {
     let mut reader = Reader::new(bytes);
     let load = if reader.byte()? == 1 { Some(Arc::new(read_workbook(&mut reader)?)) } else { None };
@@ -91,6 +95,10 @@ pub fn encode_values(Outcome { values, is_partial }: &Outcome) -> Vec<u8> {
 }
 
 /// Decodes values.
+///
+/// # Errors
+///
+/// [`BadEncoding`] if the bytes end too early, or hold an unknown tag, too large a number or invalid UTF-8.
 pub fn decode_values(bytes: &[u8]) -> Result<Outcome, BadEncoding> {
     let mut reader = Reader::new(bytes);
     let is_partial = reader.byte()? == 1;

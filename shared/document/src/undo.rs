@@ -25,7 +25,7 @@ pub struct Undo {
 }
 
 /// One step of undo or redo, with the ids of the edits that it has inserted and deleted.
-pub struct ListStep(StackItem<()>);
+pub struct ListUndoEntry(StackItem<()>);
 
 /// Direction of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,7 +48,7 @@ impl Undo {
     pub fn new(
         document: &Document,
         scope: &impl AsRef<Branch>,
-        steps: impl IntoIterator<Item = ListStep>,
+        steps: impl IntoIterator<Item = ListUndoEntry>,
     ) -> Undo {
         // Starts at 1, because 0 means "never" for the manager.
         let now_ms = Arc::new(AtomicU64::new(1));
@@ -76,8 +76,9 @@ impl Undo {
         if steps.len() >= UNDO_STEPS_MAX {
             // The manager can only forget all steps. That lets the engine free what they have deleted.
             let (older, newer) = steps.split_at(UNDO_STEPS_MAX / 2);
-            let of =
-                |steps: &[StackItem<()>]| Undo::new(document, scope, steps.iter().cloned().map(ListStep));
+            let of = |steps: &[StackItem<()>]| {
+                Undo::new(document, scope, steps.iter().cloned().map(ListUndoEntry))
+            };
             of(older).manager.clear_undo();
             *self = of(newer);
         }
@@ -85,8 +86,8 @@ impl Undo {
     }
 
     /// Returns the next step in this direction.
-    pub fn next(&self, direction: Direction) -> Option<ListStep> {
-        self.stack(direction).last().cloned().map(ListStep)
+    pub fn next(&self, direction: Direction) -> Option<ListUndoEntry> {
+        self.stack(direction).last().cloned().map(ListUndoEntry)
     }
 
     fn stack(&self, direction: Direction) -> &[StackItem<()>] {
@@ -102,6 +103,10 @@ impl Undo {
     }
 
     /// Undoes or redoes one step. Returns the update to publish if something changed.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the merge engine fails or panics, or a transaction on the document is still open.
     pub fn go(&mut self, direction: Direction, document: &mut Document) -> Result<Option<Vec<u8>>, Broken> {
         let updates: Arc<Mutex<Vec<Vec<u8>>>> = Arc::default();
         let sink = updates.clone();

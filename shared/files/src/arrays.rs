@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use rustidocs_sheet::book::BookCell;
-use rustidocs_sheet::{Area, Position, Typed};
+use rustidocs_sheet::imported_workbook::ImportedCell;
+use rustidocs_sheet::{CellRange, Position, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
 use super::FileError;
@@ -16,18 +16,18 @@ const CONSTANT_CELLS_MAX: usize = 100;
 /// The array formulas of one sheet.
 #[derive(Default)]
 pub(super) struct Arrays {
-    /// Their areas by their cells, and true for those of a fixed size (Ctrl+Shift+Enter).
-    areas: BTreeMap<Position, (Area, bool)>,
-    /// Number of cells in all areas.
+    /// Their ranges by their cells, and true for those of a fixed size (Ctrl+Shift+Enter).
+    ranges: BTreeMap<Position, (CellRange, bool)>,
+    /// Number of cells in all ranges.
     cells: usize,
 }
 
 impl Arrays {
-    /// Adds the area that the formula in its first cell fills.
-    pub(super) fn add(&mut self, area: Area, is_fixed: bool) -> Result<(), FileError> {
-        if area.cells() > 1 {
-            self.cells = self.cells.saturating_add(area.cells());
-            self.areas.insert(Position { row: area.first_row, col: area.first_col }, (area, is_fixed));
+    /// Adds the range that the formula in its first cell fills.
+    pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
+        if range.cells() > 1 {
+            self.cells = self.cells.saturating_add(range.cells());
+            self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
         }
         if self.cells > SHEET_CELLS_MAX {
             return Err(FileError::TooLarge("it has too many cells of array formulas".to_owned()));
@@ -35,47 +35,47 @@ impl Arrays {
         Ok(())
     }
 
-    /// Makes room for the formulas, and returns their areas. The values of one that could not be kept stay.
-    pub(super) fn spill(&self, cells: &mut Vec<BookCell>, losses: &mut Losses) -> Vec<Area> {
-        if self.areas.is_empty() {
+    /// Makes room for the formulas, and returns their ranges. The values of one that could not be kept stay.
+    pub(super) fn spill(&self, cells: &mut Vec<ImportedCell>, losses: &mut Losses) -> Vec<CellRange> {
+        if self.ranges.is_empty() {
             return Vec::new();
         }
         let places: HashMap<Position, usize> = cells.iter().map(|cell| cell.at).zip(0..).collect();
         let mut covered = HashSet::new();
-        for (first, (area, is_fixed)) in &self.areas {
+        for (first, (range, is_fixed)) in &self.ranges {
             let value = |at: Position| places.get(&at).map(|place| &cells[*place].value);
-            let is_repeated = *is_fixed && may_be_repeated(*area, value);
+            let is_repeated = *is_fixed && may_be_repeated(*range, value);
             let Some(cell) = places.get(first).map(|place| &mut cells[*place]) else { continue };
-            if area.cells() > SPILL_CELLS_MAX {
+            if range.cells() > SPILL_CELLS_MAX {
                 losses.add(Lost::Formulas, usize::from(cell.formula.take().is_some()));
             }
             let Some(formula) = &mut cell.formula else { continue };
             if is_repeated {
-                *formula = format!("=IF({},{})", all_true(*area), formula.trim_start_matches('='));
+                *formula = format!("=IF({},{})", all_true(*range), formula.trim_start_matches('='));
             }
-            covered.extend(area.positions().skip(1));
+            covered.extend(range.positions().skip(1));
         }
         cells.retain(|cell| !covered.contains(&cell.at));
-        self.areas.values().map(|(area, _)| *area).collect()
+        self.ranges.values().map(|(range, _)| *range).collect()
     }
 }
 
-/// Returns a condition that has the size of an area, and holds everywhere.
-fn all_true(area: Area) -> String {
+/// Returns a condition that has the size of a range, and holds everywhere.
+fn all_true(range: CellRange) -> String {
     // LibreOffice knows `SEQUENCE` only since 24.8.
-    if area.cells() > CONSTANT_CELLS_MAX {
-        return format!("SEQUENCE({},{})", area.rows(), area.cols());
+    if range.cells() > CONSTANT_CELLS_MAX {
+        return format!("SEQUENCE({},{})", range.rows(), range.cols());
     }
-    format!("{{{}}}", vec![vec!["1"; area.cols()].join(","); area.rows()].join(";"))
+    format!("{{{}}}", vec![vec!["1"; range.cols()].join(","); range.rows()].join(";"))
 }
 
-/// Returns true if all rows or all columns of an area have the same values, as far as the file says. A
-/// formula of a fixed size repeats a result of one row or column until its area is full.
-fn may_be_repeated<'v>(area: Area, value: impl Fn(Position) -> Option<&'v Typed>) -> bool {
+/// Returns true if all rows or all columns of a range have the same values, as far as the file says. A
+/// formula of a fixed size repeats a result of one row or column until its range is full.
+fn may_be_repeated<'v>(range: CellRange, value: impl Fn(Position) -> Option<&'v Typed>) -> bool {
     let known = |at| value(at).filter(|value| **value != Typed::Nothing);
     let same = |one, other| known(one).zip(known(other)).is_none_or(|(one, other)| one == other);
-    area.rows() > 1 && area.positions().all(|at| same(at, Position { row: area.first_row, ..at }))
-        || area.cols() > 1 && area.positions().all(|at| same(at, Position { col: area.first_col, ..at }))
+    range.rows() > 1 && range.positions().all(|at| same(at, Position { row: range.first_row, ..at }))
+        || range.cols() > 1 && range.positions().all(|at| same(at, Position { col: range.first_col, ..at }))
 }
 
 #[cfg(test)]
@@ -85,10 +85,10 @@ mod tests {
     #[test]
     fn a_formula_that_fills_too_many_cells_leaves_its_values_and_is_told_as_lost() {
         let cell =
-            |row, formula| BookCell { at: Position { row, col: 0 }, value: Typed::Bool(true), formula };
+            |row, formula| ImportedCell { at: Position { row, col: 0 }, value: Typed::Bool(true), formula };
         let mut cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(SPILL_CELLS_MAX, None)];
         let (mut arrays, mut losses) = (Arrays::default(), Losses::default());
-        arrays.add(Area::between(cells[0].at, cells[1].at), false).unwrap();
+        arrays.add(CellRange::between(cells[0].at, cells[1].at), false).unwrap();
         arrays.spill(&mut cells, &mut losses);
         assert_eq!(cells, [cell(0, None), cell(SPILL_CELLS_MAX, None)]);
         assert_eq!(losses.count(Lost::Formulas), 1);

@@ -7,9 +7,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use rustidocs_calc::computer::Computed;
+use rustidocs_calc::evaluator::Computed;
 use rustidocs_calc::{Input, Value, WorkbookInput};
-use rustidocs_sheet::book::{Book, BookCell};
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::{Edit, Position, SheetDocument, Typed};
 use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 
@@ -30,14 +30,19 @@ const SECOND: f64 = 1.0 / 86_400.0;
 
 /// Computes a document that was made from `book`. Formulas with other values are counted, and the first ones
 /// get a note.
-pub(super) fn compare(book: &Book, document: &mut SheetDocument, edit: &mut Edit, losses: &mut Losses) {
+pub(super) fn compare(
+    book: &ImportedWorkbook,
+    document: &mut SheetDocument,
+    edit: &mut Edit,
+    losses: &mut Losses,
+) {
     if !book.has_values() {
         return;
     }
     let mut input = WorkbookInput::of(document.workbook());
     let mut theirs: HashMap<(usize, Position), (&Typed, usize)> = HashMap::new();
     for (place, (sheet, ours)) in book.sheets.iter().zip(&mut input.sheets).enumerate() {
-        for BookCell { at, value, formula } in &sheet.cells {
+        for ImportedCell { at, value, formula } in &sheet.cells {
             let Some(formula) = formula else { continue };
             theirs.insert((place, *at), (value, 1));
             let upper = formula.to_uppercase();
@@ -45,9 +50,9 @@ pub(super) fn compare(book: &Book, document: &mut SheetDocument, edit: &mut Edit
                 ours.cells.insert((at.row as u32, at.col as u32), constant(value));
             }
         }
-        for area in &sheet.arrays {
-            let first = (place, Position { row: area.first_row, col: area.first_col });
-            theirs.entry(first).and_modify(|(_, cells)| *cells = area.cells());
+        for range in &sheet.arrays {
+            let first = (place, Position { row: range.first_row, col: range.first_col });
+            theirs.entry(first).and_modify(|(_, cells)| *cells = range.cells());
         }
     }
     let Some(outcome) = compute(&Arc::new(input), FILE_COMPARISON_SECONDS_MAX) else {
@@ -94,8 +99,8 @@ fn shown(value: &Typed) -> Option<String> {
 
 fn is_same(theirs: &Typed, ours: &Value) -> bool {
     match (theirs, ours) {
-        (Typed::Number(theirs, moment), Value::Number(ours)) => {
-            let most = if moment.is_some() { SECOND } else { TOLERANCE * theirs.abs().max(1.0) };
+        (Typed::Number(theirs, date_time), Value::Number(ours)) => {
+            let most = if date_time.is_some() { SECOND } else { TOLERANCE * theirs.abs().max(1.0) };
             (theirs - ours).abs() <= most
         }
         (Typed::Bool(theirs), Value::Bool(ours)) => theirs == ours,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rustidocs_calc::{Calculator, Values};
+use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_sheet::{SheetDocument, Workbook};
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
@@ -13,6 +13,11 @@ use super::{FileError, Format, Imported, Losses, Options, process};
 const CLIENT: u64 = 1;
 
 /// Converts a file. Returns the new one with its losses, and those of reading the old one.
+///
+/// # Errors
+///
+/// The errors of [`process::read`], [`values`] and [`export()`]. [`FileError::Damaged`] if the imported
+/// document cannot be loaded.
 pub fn convert(
     file: &[u8],
     options: &Options,
@@ -31,8 +36,12 @@ pub fn convert(
 }
 
 /// Computes all formulas, and waits for their values.
+///
+/// # Errors
+///
+/// [`FileError::Limit`] if the evaluator cannot start, or the values do not come in time.
 pub fn values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
-    let mut calculator = Calculator::spawn(|| {}).map_err(|_| FileError::Limit)?;
-    calculator.load(workbook);
-    calculator.wait(Duration::from_secs(VALUES_WAIT_SECONDS_MAX)).ok_or(FileError::Limit)
+    let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| FileError::Limit)?;
+    evaluator.load(workbook);
+    evaluator.wait(Duration::from_secs(VALUES_WAIT_SECONDS_MAX)).ok_or(FileError::Limit)
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::thread;
 
-use rustidocs_calc::computer::{Batch, Computed, Computer, Outcome};
+use rustidocs_calc::evaluator::{Batch, Computed, Evaluator, Outcome};
 use rustidocs_calc::input::{Input, WorkbookInput};
 use rustidocs_calc::process::{EngineProcess, ProcessHandle};
 use rustidocs_calc::view::export::to_csv;
 use rustidocs_calc::{Program, STACK_BYTES, Values};
-use rustidocs_sheet::{Area, Position, Sheet, Workbook};
+use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 use shared::limits::CALCULATION_SECONDS_MAX;
 
 use super::losses::{Losses, Lost};
@@ -25,6 +25,12 @@ pub struct Exported {
 
 /// Makes a file. `values` are those of all formulas. A csv or tsv file has one sheet: the one with the name
 /// `sheet`, or the first one.
+///
+/// # Errors
+///
+/// [`FileError::OnlyRead`] for ods. For csv and tsv, [`FileError::NoSheet`] if the sheet does not exist, and
+/// [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may refuse the workbook, or
+/// the spilled ranges cannot be computed ([`FileError::Limit`]).
 pub fn export(
     workbook: &Workbook,
     values: &Values,
@@ -59,28 +65,28 @@ fn csv(
     Ok((csv.into_bytes(), losses))
 }
 
-/// Returns the areas of several cells that formulas fill, for each sheet. Only the engine knows them, so it
+/// Returns the ranges of several cells that formulas fill, for each sheet. Only the engine knows them, so it
 /// computes again if there are any.
-fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<Area>>, FileError> {
+fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, FileError> {
     let spills = |sheet: &Sheet| values.cells(sheet.id()).any(|key| sheet.cell(key).is_none());
-    let mut areas: Vec<Vec<Area>> = vec![Vec::new(); workbook.sheets().len()];
+    let mut ranges: Vec<Vec<CellRange>> = vec![Vec::new(); workbook.sheets().len()];
     if !workbook.sheets().iter().any(spills) {
-        return Ok(areas);
+        return Ok(ranges);
     }
     let input = Arc::new(WorkbookInput::of(workbook));
     let outcome = compute(&input, CALCULATION_SECONDS_MAX).ok_or(FileError::Limit)?;
     for Computed { sheet, row, col, .. } in outcome.values {
-        let Some((cells, areas)) = input.sheets.get(sheet).zip(areas.get_mut(sheet)) else { continue };
-        // The cells of an area come one after the other. The first one has the formula.
-        match areas.last_mut() {
-            Some(area) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(Input::is_formula) => {
-                (area.last_row, area.last_col) = (area.last_row.max(row), area.last_col.max(col));
+        let Some((cells, ranges)) = input.sheets.get(sheet).zip(ranges.get_mut(sheet)) else { continue };
+        // The cells of a range come one after the other. The first one has the formula.
+        match ranges.last_mut() {
+            Some(range) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(Input::is_formula) => {
+                (range.last_row, range.last_col) = (range.last_row.max(row), range.last_col.max(col));
             }
-            _ => areas.push(Area::cell(Position { row, col })),
+            _ => ranges.push(CellRange::cell(Position { row, col })),
         }
     }
-    areas.iter_mut().for_each(|areas| areas.retain(|area| area.cells() > 1));
-    Ok(areas)
+    ranges.iter_mut().for_each(|ranges| ranges.retain(|range| range.cells() > 1));
+    Ok(ranges)
 }
 
 /// Computes all formulas once, in at most so many seconds.
@@ -91,5 +97,5 @@ pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Out
         return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok();
     }
     let engine = thread::Builder::new().stack_size(STACK_BYTES);
-    engine.spawn(move || Computer::default().compute(batch)).ok()?.join().ok()?.ok()
+    engine.spawn(move || Evaluator::default().compute(batch)).ok()?.join().ok()?.ok()
 }

@@ -35,6 +35,12 @@ pub struct Imported {
 }
 
 /// Reads a file on this thread. A foreign file belongs to a process of its own: [`super::process::read`].
+///
+/// # Errors
+///
+/// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted or in the old
+/// Excel format, [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a
+/// limit.
 pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Imported, FileError> {
     let locale = Locale::named(&options.locale);
     let (book, mut losses) = match format_of(file)? {

@@ -10,20 +10,21 @@
 //! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
 //! - [`losses`]: parts of a file or document that the other one cannot keep.
 //! - `package`: files inside an xlsx file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
-//! - `moment`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
+//! - `date_time`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
 //! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
 //!
-//! [`Book`](rustidocs_sheet::book::Book) is the form between a document and all of these.
+//! [`ImportedWorkbook`](rustidocs_sheet::imported_workbook::ImportedWorkbook) is the form between a document
+//! and all of these.
 
 mod arrays;
 mod comparison;
 pub mod convert;
+mod date_time;
 mod element;
 pub mod export;
 pub mod import;
 pub mod losses;
-mod moment;
 mod ods;
 mod package;
 pub mod process;

@@ -28,7 +28,7 @@ pub enum Lost {
     /// Lists of values from which people choose, and other rules for input.
     InputRules,
     /// Rows and columns that stay visible.
-    FrozenLines,
+    FrozenPanes,
     /// Filters. Their rows stay hidden.
     Filters,
     /// Groups of rows and columns.
@@ -63,7 +63,7 @@ pub enum Lost {
     SheetNames,
     /// Texts that are too long. They are cut.
     LongTexts,
-    /// Merged areas that are too large.
+    /// Merged ranges that are too large.
     Merges,
     /// Letters of a text file that are not in its encoding.
     Letters,
@@ -123,7 +123,7 @@ impl Lost {
                 "letter that cannot be read (it may be another encoding)",
                 "letters that cannot be read (it may be another encoding)",
             ),
-            Lost::FrozenLines => return "frozen rows and columns".to_owned(),
+            Lost::FrozenPanes => return "frozen rows and columns".to_owned(),
             Lost::Filters => return "filters (hidden rows stay hidden)".to_owned(),
             Lost::ChartDetails => return "colours, labels and scales of charts".to_owned(),
             Lost::RuleDetails => return "details of conditional formats and lists".to_owned(),

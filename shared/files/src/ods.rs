@@ -6,20 +6,20 @@ use std::io::Cursor;
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::book::{Book, BookCell, BookSheet};
-use rustidocs_sheet::{Area, Locale, Position, Style, Typed};
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::{CellRange, Locale, Position, Style, Typed};
 use shared::limits::SHEET_ROWS_MAX;
 
 use super::arrays::Arrays;
 use super::losses::{Losses, Lost};
 use super::package::{Package, attribute, damaged, number};
-use super::{FileError, moment};
+use super::{FileError, date_time};
 
 /// Reads a file.
-pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileError> {
+pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     // Checks the size.
     let mut package = Package::open(file)?;
-    let (mut book, mut losses) = (Book::default(), Losses::default());
+    let (mut book, mut losses) = (ImportedWorkbook::default(), Losses::default());
     losses.add(Lost::Looks, 1);
     losses.add(Lost::Pictures, package.count("Pictures/"));
     losses.add(
@@ -33,7 +33,7 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
         losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
         let values = workbook.worksheet_range(&sheet.name).map_err(refused)?;
         let formulas = workbook.worksheet_formula(&sheet.name).map_err(refused)?;
-        let mut cells: BTreeMap<Position, BookCell> = BTreeMap::new();
+        let mut cells: BTreeMap<Position, ImportedCell> = BTreeMap::new();
         let mut styles = Vec::new();
         let place = |start: Option<(u32, u32)>, row: usize, col: usize| {
             let (first_row, first_col) = start.unwrap_or_default();
@@ -53,21 +53,27 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
                 styles.push((at, known.unwrap_or(book.styles.len())));
                 book.styles.extend(known.is_none().then_some(style));
             }
-            cells.insert(at, BookCell { at, value, formula });
+            cells.insert(at, ImportedCell { at, value, formula });
         }
         for (row, col, formula) in formulas.used_cells() {
             let at = place(formulas.start(), row, col);
-            let cell = cells.entry(at).or_insert(BookCell { at, value: Typed::Nothing, formula: None });
+            let cell = cells.entry(at).or_insert(ImportedCell { at, value: Typed::Nothing, formula: None });
             cell.formula = typed(formula);
             losses.add(Lost::Formulas, usize::from(cell.formula.is_none()));
         }
         let mut cells = cells.into_values().collect();
         let arrays = arrays.get(&sheet.name).map(|arrays| arrays.spill(&mut cells, &mut losses));
         let arrays = arrays.unwrap_or_default();
-        book.sheets.push(BookSheet { name: sheet.name, cells, styles, arrays, ..BookSheet::default() });
+        book.sheets.push(ImportedSheet {
+            name: sheet.name,
+            cells,
+            styles,
+            arrays,
+            ..ImportedSheet::default()
+        });
     }
     let names = workbook.defined_names().iter();
-    let named = names.filter_map(|(name, area)| Some((name.clone(), format!("={}", reference(area)?))));
+    let named = names.filter_map(|(name, range)| Some((name.clone(), format!("={}", reference(range)?))));
     book.names = named.collect();
     losses.add(Lost::Names, workbook.defined_names().len() - book.names.len());
     Ok((book, losses))
@@ -92,7 +98,7 @@ fn arrays(package: &mut Package<'_>) -> Result<BTreeMap<String, Arrays>, FileErr
                 if let Some(rows) = count("number-matrix-rows-spanned") {
                     let cols = count("number-matrix-columns-spanned").unwrap_or(1);
                     let last = Position { row: at.row + rows - 1, col: at.col + cols - 1 };
-                    found.entry(sheet.clone()).or_default().add(Area::between(at, last), true)?;
+                    found.entry(sheet.clone()).or_default().add(CellRange::between(at, last), true)?;
                 }
                 at.col += count("number-columns-repeated").unwrap_or(1);
             }
@@ -126,7 +132,7 @@ fn count_lost(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), File
                 let name = attribute(&element, "name");
                 is_split = matches!(name.as_deref(), Some("HorizontalSplitMode" | "VerticalSplitMode"));
             }
-            Event::Text(text) if is_split && *text == *"2" => losses.add(Lost::FrozenLines, 1),
+            Event::Text(text) if is_split && *text == *"2" => losses.add(Lost::FrozenPanes, 1),
             Event::End(_) => is_split = false,
             _ => {}
         }
@@ -138,8 +144,8 @@ fn content(value: &Data) -> Typed {
     match value {
         Data::Int(number) => Typed::Number(*number as f64, None),
         Data::Float(number) if number.is_finite() => Typed::Number(*number, None),
-        Data::DateTime(moment) => Typed::Number(moment.as_f64(), None),
-        Data::DateTimeIso(text) | Data::DurationIso(text) => moment::read(text.clone()),
+        Data::DateTime(date_time) => Typed::Number(date_time.as_f64(), None),
+        Data::DateTimeIso(text) | Data::DurationIso(text) => date_time::read(text.clone()),
         Data::String(text) => Typed::Text(text.clone()),
         Data::Bool(value) => Typed::Bool(*value),
         Data::Error(error) => Typed::Text(error.to_string()),

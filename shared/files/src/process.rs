@@ -26,6 +26,11 @@ pub fn serve_if_asked() -> Option<std::process::ExitCode> {
 
 /// Reads a file in a separate process, and waits for it. A program that never called the `serve_if_asked` of
 /// the engine, such as a test, reads it on this thread.
+///
+/// # Errors
+///
+/// [`FileError::TooLarge`] if the file has more than [`FILE_BYTES_MAX`] bytes, and the errors of
+/// [`read_with`].
 pub fn read(file: &[u8], options: &Options, client: ClientId) -> Result<Imported, FileError> {
     if file.len() > FILE_BYTES_MAX {
         return Err(FileError::TooLarge(format!("at most {} MB", FILE_BYTES_MAX >> 20)));
@@ -40,6 +45,11 @@ pub fn read(file: &[u8], options: &Options, client: ClientId) -> Result<Imported
 }
 
 /// Reads a file in a process of this program, with the limits of the program.
+///
+/// # Errors
+///
+/// [`FileError::Limit`] if the process cannot start, or ends without a valid answer. Otherwise the reason why
+/// it refused the file, as for [`import()`].
 pub fn read_with(
     program: &Program,
     file: &[u8],

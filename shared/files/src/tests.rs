@@ -1,12 +1,12 @@
 //! Documents go through files and come back.
 
-use rustidocs_calc::Calculator;
-use rustidocs_sheet::action::LineRange;
+use rustidocs_calc::EvaluatorClient;
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::rules::{Rule, Test};
 use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style};
 use rustidocs_sheet::{
-    Action, Area, Axis, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
+    Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
     SheetDocument, notes,
 };
 use shared::testing::wait;
@@ -18,9 +18,9 @@ fn at(name: &str) -> Position {
 }
 
 fn file(document: &SheetDocument, format: Format) -> export::Exported {
-    let mut calculator = Calculator::spawn_with(None, || {}).unwrap();
-    calculator.load(document.workbook());
-    let values = calculator.wait(wait::TIMEOUT).unwrap();
+    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).unwrap();
+    evaluator.load(document.workbook());
+    let values = evaluator.wait(wait::TIMEOUT).unwrap();
     export(document.workbook(), &values, format, None).unwrap()
 }
 
@@ -64,17 +64,17 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
         borders: Borders { bottom: Some(line), ..Borders::default() },
         ..Style::default()
     };
-    ours.restyle(FIRST_SHEET, Area::cell(at("A1")), |old| *old = style.clone()).unwrap();
-    ours.merge(FIRST_SHEET, Area::between(at("E1"), at("F2"))).unwrap();
-    ours.resize_lines(FIRST_SHEET, Axis::Col, 1, 1, Some(170.0)).unwrap();
-    ours.hide_lines(FIRST_SHEET, Axis::Row, 6, 2, true).unwrap();
-    let lines = |axis, at, count| LineRange { axis, at, count };
+    ours.restyle(FIRST_SHEET, CellRange::cell(at("A1")), |old| *old = style.clone()).unwrap();
+    ours.merge(FIRST_SHEET, CellRange::between(at("E1"), at("F2"))).unwrap();
+    ours.resize_dimension(FIRST_SHEET, Axis::Col, 1, 1, Some(170.0)).unwrap();
+    ours.hide_dimension(FIRST_SHEET, Axis::Row, 6, 2, true).unwrap();
+    let lines = |axis, at, count| DimensionRange { axis, at, count };
     for grouped in [lines(Axis::Row, 9, 5), lines(Axis::Row, 11, 2), lines(Axis::Col, 7, 2)] {
-        ours.group_lines(FIRST_SHEET, grouped, true).unwrap();
+        ours.group_dimension(FIRST_SHEET, grouped, true).unwrap();
     }
-    ours.collapse_lines(FIRST_SHEET, lines(Axis::Row, 11, 1), true).unwrap();
+    ours.collapse_dimension(FIRST_SHEET, lines(Axis::Row, 11, 1), true).unwrap();
     ours.name_formula("price", "=Sheet1!A1").unwrap();
-    ours.freeze_lines(FIRST_SHEET, Axis::Row, 1).unwrap();
+    ours.freeze_dimension(FIRST_SHEET, Axis::Row, 1).unwrap();
     ours.write_note(FIRST_SHEET, at("A1"), "Ana", "Is this < 2?\nYes").unwrap();
 
     let exported = file(&ours, Format::Xlsx);
@@ -90,7 +90,7 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     assert_eq!(typed(&back, sheet, "A4"), format!("='{}'!B2&\"!\"", &long_name[..31]));
     assert_eq!((typed(&back, sheet, "C2"), typed(&back, second, "B2")), (String::new(), "007".to_owned()));
     assert_eq!(sheet.style(sheet.key_at(0, 0).unwrap()), Some(&style));
-    assert_eq!(sheet.merges().collect::<Vec<_>>(), [Area::between(at("E1"), at("F2"))]);
+    assert_eq!(sheet.merges().collect::<Vec<_>>(), [CellRange::between(at("E1"), at("F2"))]);
     assert_eq!((sheet.rows().frozen(), sheet.cols().frozen()), (1, 0));
     let note = sheet.note(sheet.key_at(0, 0).unwrap()).map(notes::words);
     assert_eq!(note.as_deref(), Some("Ana: Is this < 2?\nYes"));
@@ -105,8 +105,8 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     assert_eq!(back.workbook().names().collect::<Vec<_>>(), [("price", "=Sheet1!$A$1".to_owned())]);
 }
 
-fn area(from: &str, to: &str) -> Area {
-    Area::between(at(from), at(to))
+fn range(from: &str, to: &str) -> CellRange {
+    CellRange::between(at(from), at(to))
 }
 
 /// Writes a document as xlsx and reads it again. The file must keep everything.
@@ -121,13 +121,13 @@ fn charts_of_every_kind_come_back_from_xlsx() {
     for (kind, series_in_rows) in ChartKind::ALL.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let mut ours = SheetDocument::new(7).unwrap();
         ours.rename_sheet(FIRST_SHEET, "Ana's & Ben's").unwrap();
-        ours.paste_text(FIRST_SHEET, area("B2", "B2"), "\t2025\t2026\n1\t5\t6\n2\t7\t=C4*2").unwrap();
+        ours.paste_text(FIRST_SHEET, range("B2", "B2"), "\t2025\t2026\n1\t5\t6\n2\t7\t=C4*2").unwrap();
         let last = match (kind, series_in_rows) {
             (ChartKind::Pie, false) => "C4",
             (ChartKind::Pie, true) => "D3",
             _ => "D4",
         };
-        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(area("B2", last)))).unwrap();
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(range("B2", last)))).unwrap();
         let change = ChartChange {
             kind: Some(kind),
             title: Some("Sold!Q1".into()),
@@ -149,23 +149,23 @@ fn conditional_formats_and_lists_come_back_from_xlsx() {
     let style =
         Style { bold: true, color: Some("#9c0006".into()), fill: Some("#ffc7ce".into()), ..Style::default() };
     for test in Test::ALL {
-        for (cells, value) in [(area("B2", "C9"), "-1.5"), (area("A1", "A1048576"), "5\" & <more>")] {
+        for (cells, value) in [(range("B2", "C9"), "-1.5"), (range("A1", "A1048576"), "5\" & <more>")] {
             if let Some(rule) = Rule::typed(test, &[value, "7"], style.clone(), &InputContext::default()) {
                 ours.add_rule(FIRST_SHEET, cells, &rule).unwrap();
             }
         }
     }
     ours.add_sheet(Some("Word list")).unwrap();
-    ours.set_choices(FIRST_SHEET, area("A1", "E5"), "yes, 5\" & no", true).unwrap();
-    ours.set_choices(FIRST_SHEET, area("B2", "C3"), "", true).unwrap();
-    ours.set_choices(FIRST_SHEET, area("E5", "F6"), "='Word list'!$A$1:$A$9", false).unwrap();
+    ours.set_validation(FIRST_SHEET, range("A1", "E5"), "yes, 5\" & no", true).unwrap();
+    ours.set_validation(FIRST_SHEET, range("B2", "C3"), "", true).unwrap();
+    ours.set_validation(FIRST_SHEET, range("E5", "F6"), "='Word list'!$A$1:$A$9", false).unwrap();
     let seen = |document: &SheetDocument| {
         let workbook = document.workbook();
-        let rules = workbook.sheets()[0].rules().iter().map(|stored| (stored.area, stored.rule.clone()));
-        let lists = area("A1", "G7").positions().map(|at| {
+        let rules = workbook.sheets()[0].rules().iter().map(|stored| (stored.range, stored.rule.clone()));
+        let lists = range("A1", "G7").positions().map(|at| {
             workbook
-                .choices_at(FIRST_SHEET, at)
-                .map(|list| (workbook.typed_choices(FIRST_SHEET, list), list.strict))
+                .validation_at(FIRST_SHEET, at)
+                .map(|list| (workbook.typed_validation(FIRST_SHEET, list), list.strict))
         });
         (rules.collect::<Vec<_>>(), lists.collect::<Vec<_>>())
     };
@@ -330,7 +330,7 @@ fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
         losses.words(),
         ["2 values of formulas (they give others here: see the notes on their cells)"]
     );
-    let noted = ours.workbook().sheets()[0].notes_in(area("A1", "C9"));
+    let noted = ours.workbook().sheets()[0].notes_in(range("A1", "C9"));
     let noted: Vec<String> =
         noted.iter().map(|(at, note)| format!("{} {}", at.name(), notes::words(note))).collect();
     let (value, size) = ("had the value 900", "filled 1 cell");

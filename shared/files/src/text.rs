@@ -6,10 +6,10 @@ use std::collections::HashMap;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8};
-use rustidocs_sheet::book::{Book, BookCell, BookSheet};
 use rustidocs_sheet::csv::unescaped;
 use rustidocs_sheet::format::show;
 use rustidocs_sheet::genesis::FIRST_NAME;
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::table::piece;
 use rustidocs_sheet::{InputContext, Locale, Position, Style, Typed};
 use serde::{Deserialize, Serialize};
@@ -76,11 +76,15 @@ pub fn guess(file: &[u8], locale: &Locale) -> TextForm {
 }
 
 /// Reads the beginning of a file, in the given form or a guessed one.
+///
+/// # Errors
+///
+/// [`FileError::TooLarge`] if even the beginning exceeds the limits of a sheet.
 pub fn preview(file: &[u8], form: Option<&TextForm>, locale: &Locale) -> Result<Preview, FileError> {
     let form = form.cloned().unwrap_or_else(|| guess(file, locale));
     let (book, _) = read(sample(file), Some(&form), locale)?;
     let mut rows = vec![Vec::new(); PREVIEW_LINES];
-    for BookCell { at, value, .. } in book.sheets.into_iter().flat_map(|sheet| sheet.cells) {
+    for ImportedCell { at, value, .. } in book.sheets.into_iter().flat_map(|sheet| sheet.cells) {
         let Some(row) = rows.get_mut(at.row).filter(|_| at.col < PREVIEW_LINES) else { continue };
         row.resize(row.len().max(at.col + 1), String::new());
         row[at.col] = match value {
@@ -99,7 +103,7 @@ pub(super) fn read(
     file: &[u8],
     form: Option<&TextForm>,
     locale: &Locale,
-) -> Result<(Book, Losses), FileError> {
+) -> Result<(ImportedWorkbook, Losses), FileError> {
     let form = form.cloned().unwrap_or_else(|| guess(file, locale));
     let encoding = Encoding::for_label(form.encoding.as_bytes()).unwrap_or(UTF_8);
     let (decoded, _, has_errors) = encoding.decode(file);
@@ -127,10 +131,11 @@ pub(super) fn read(
             Typed::Formula(_) | Typed::Text(_) => Typed::Text(unescaped(field).to_owned()),
             typed => typed,
         };
-        cells.push(BookCell { at: *at, value, formula: None });
+        cells.push(ImportedCell { at: *at, value, formula: None });
     }
-    let sheet = BookSheet { name: FIRST_NAME.to_owned(), cells, styles: looks, ..BookSheet::default() };
-    Ok((Book { sheets: vec![sheet], names: Vec::new(), styles }, losses))
+    let sheet =
+        ImportedSheet { name: FIRST_NAME.to_owned(), cells, styles: looks, ..ImportedSheet::default() };
+    Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
 }
 
 /// Returns the fields with content, with their positions.

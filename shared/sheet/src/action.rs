@@ -4,8 +4,8 @@ use super::rules::Rule;
 use super::search::Replacement;
 use super::selection::Selection;
 use super::{
-    Area, Axis, ChartAction, Edit, EditError, Filter, Line, Position, Sheet, SheetDocument, Style,
-    StyleChange,
+    Axis, CellRange, ChartAction, DimensionKey, Edit, EditError, Filter, Position, Sheet, SheetDocument,
+    Style, StyleChange,
 };
 
 /// One action of a person.
@@ -14,46 +14,46 @@ pub enum Action {
     /// Types a text into a cell.
     Type(Position, String),
     /// Empties cells.
-    Clear(Area),
+    Clear(CellRange),
     /// Fills cells with copies of their first row, or of their first column. A single row gets copies of the
     /// row above it, and a single column those of the column before it.
-    Fill(Area, Axis),
+    Fill(CellRange, Axis),
     /// Turns a font style of the selected cells on, or off if the active cell has it.
     Toggle(Selection, FontStyle),
     /// Changes the look of cells.
-    Format(Area, StyleChange),
+    Format(CellRange, StyleChange),
     /// Merges cells into one, which keeps the first content.
-    Merge(Area),
-    /// Splits the merged cells that touch an area.
-    Unmerge(Area),
+    Merge(CellRange),
+    /// Splits the merged cells that touch a range.
+    Unmerge(CellRange),
     /// Adds a rule of conditional formats.
-    AddRule(Area, Box<Rule>),
+    AddRule(CellRange, Box<Rule>),
     /// Removes the rule with this id.
     RemoveRule(String),
     /// Inserts lines before this one.
-    Insert(LineRange),
+    Insert(DimensionRange),
     /// Deletes lines.
-    Delete(LineRange),
+    Delete(DimensionRange),
     /// Hides lines.
-    Hide(LineRange),
+    Hide(DimensionRange),
     /// Shows hidden lines again.
-    Show(LineRange),
+    Show(DimensionRange),
     /// Groups lines if the flag is true, else takes them out of their innermost groups.
-    Group(LineRange, bool),
+    Group(DimensionRange, bool),
     /// Collapses a group at these lines if the flag is true, else expands one.
-    Collapse(LineRange, bool),
+    Collapse(DimensionRange, bool),
     /// Sets the height or width of lines, in pixels.
-    Resize(LineRange, f64),
+    Resize(DimensionRange, f64),
     /// Moves lines before the one at this position.
-    Move(LineRange, usize),
+    Move(DimensionRange, usize),
     /// Freezes the first rows or columns. With 0, none are frozen.
     Freeze(Axis, usize),
-    /// Puts the rows of an area into this order, given by their current positions.
-    Arrange(Area, Vec<usize>),
-    /// Continues the first area in the rest of the second one. If the flag is true, cells are only copied.
-    Continue(Area, Area, bool),
+    /// Puts the rows of a range into this order, given by their current positions.
+    Sort(CellRange, Vec<usize>),
+    /// Continues the first range in the rest of the second one. If the flag is true, cells are only copied.
+    Autofill(CellRange, CellRange, bool),
     /// Replaces the filter for everybody. It leaves out these rows.
-    Filter(Option<Filter>, Vec<Line>),
+    Filter(Option<Filter>, Vec<DimensionKey>),
     /// Adds a sheet after all others.
     AddSheet,
     /// Gives the sheet another name.
@@ -63,22 +63,29 @@ pub enum Action {
     /// Replaces a text in cells.
     Replace(Replacement),
     /// Gives a name to cells.
-    NameCells(Area, String),
+    NameCells(CellRange, String),
     /// Gives a name, the first text, to a formula. An empty formula removes the name.
     DefineName(String, String),
     /// Writes the part of a person, the first text, in the note of a cell.
     Note(Position, String, String),
     /// Deletes the notes of cells.
-    DeleteNotes(Area),
-    /// Lets people choose the content of cells from a list. With the flag, other content is refused.
-    Choices(Area, String, bool),
+    DeleteNotes(CellRange),
+    /// Lets people choose the content of cells from a drop-down list.
+    Validate {
+        /// The cells.
+        range: CellRange,
+        /// Words with commas, or a range as in `=A1:A9`. An empty text removes the list.
+        source: String,
+        /// True if other content is refused.
+        strict: bool,
+    },
     /// Does something with the charts of the sheet.
     Chart(ChartAction),
 }
 
 /// Some rows or columns that lie side by side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LineRange {
+pub struct DimensionRange {
     /// Rows or columns.
     pub axis: Axis,
     /// Position of the first one, from 0.
@@ -111,16 +118,16 @@ impl FontStyle {
     }
 }
 
-impl LineRange {
+impl DimensionRange {
     /// The rows or columns of the selected cells.
-    pub fn selected(axis: Axis, selection: &Selection) -> LineRange {
+    pub fn selected(axis: Axis, selection: &Selection) -> DimensionRange {
         let range = if axis == Axis::Row { selection.rows() } else { selection.cols() };
-        LineRange { axis, at: *range.start(), count: range.end() - range.start() + 1 }
+        DimensionRange { axis, at: *range.start(), count: range.end() - range.start() + 1 }
     }
 
     /// The place just after these lines, where as many can be inserted.
-    pub fn after(self) -> LineRange {
-        LineRange { at: self.at + self.count, ..self }
+    pub fn after(self) -> DimensionRange {
+        DimensionRange { at: self.at + self.count, ..self }
     }
 
     /// The position before which these lines move by one step, over the next visible line. `None` at the end
@@ -145,62 +152,79 @@ impl LineRange {
 impl Action {
     /// Returns the number of cells that the action empties although the person did not ask for it.
     pub fn empties(&self, sheet: &Sheet) -> usize {
-        let Action::Merge(area) = self else { return 0 };
-        sheet.lost_by_merging(sheet.merged().around(*area))
+        let Action::Merge(range) = self else { return 0 };
+        sheet.lost_by_merging(sheet.merged().around(*range))
     }
 }
 
 impl SheetDocument {
     /// Carries out an action on a sheet.
+    ///
+    /// # Errors
+    ///
+    /// The error of the method that carries out the action, such as [`Self::type_into`] for [`Action::Type`].
     pub fn act(&mut self, sheet: &str, action: &Action) -> Result<Edit, EditError> {
         match action {
             Action::Type(at, text) => self.type_into(sheet, *at, text),
-            Action::Clear(area) => self.clear(sheet, self.whole_cells(sheet, *area)),
-            Action::Fill(area, axis) => self.fill(sheet, *area, *axis),
+            Action::Clear(range) => self.clear(sheet, self.whole_cells(sheet, *range)),
+            Action::Fill(range, axis) => self.fill(sheet, *range, *axis),
             Action::Toggle(selection, font) => self.toggle(sheet, selection, *font),
-            Action::Format(area, change) => self.format(sheet, self.whole_cells(sheet, *area), change),
-            Action::Merge(area) => self.merge(sheet, self.whole_cells(sheet, *area)),
-            Action::Unmerge(area) => self.unmerge(sheet, *area),
-            Action::AddRule(area, rule) => self.add_rule(sheet, *area, rule),
+            Action::Format(range, change) => self.format(sheet, self.whole_cells(sheet, *range), change),
+            Action::Merge(range) => self.merge(sheet, self.whole_cells(sheet, *range)),
+            Action::Unmerge(range) => self.unmerge(sheet, *range),
+            Action::AddRule(range, rule) => self.add_rule(sheet, *range, rule),
             Action::RemoveRule(id) => self.remove_rule(sheet, id),
-            Action::Insert(lines) => self.insert_lines(sheet, lines.axis, lines.at, lines.count),
-            Action::Delete(lines) => self.delete_lines(sheet, lines.axis, lines.at, lines.count),
-            Action::Hide(lines) => self.hide_lines(sheet, lines.axis, lines.at, lines.count, true),
-            Action::Show(lines) => self.hide_lines(sheet, lines.axis, lines.at, lines.count, false),
-            Action::Group(lines, grouped) => self.group_lines(sheet, *lines, *grouped),
-            Action::Collapse(lines, collapsed) => self.collapse_lines(sheet, *lines, *collapsed),
+            Action::Insert(lines) => self.insert_dimension(sheet, lines.axis, lines.at, lines.count),
+            Action::Delete(lines) => self.delete_dimension(sheet, lines.axis, lines.at, lines.count),
+            Action::Hide(lines) => self.hide_dimension(sheet, lines.axis, lines.at, lines.count, true),
+            Action::Show(lines) => self.hide_dimension(sheet, lines.axis, lines.at, lines.count, false),
+            Action::Group(lines, grouped) => self.group_dimension(sheet, *lines, *grouped),
+            Action::Collapse(lines, collapsed) => self.collapse_dimension(sheet, *lines, *collapsed),
             Action::Resize(lines, pixels) => {
-                self.resize_lines(sheet, lines.axis, lines.at, lines.count, Some(pixels.round()))
+                self.resize_dimension(sheet, lines.axis, lines.at, lines.count, Some(pixels.round()))
             }
-            Action::Move(lines, to) => self.move_lines(sheet, lines.axis, lines.at, lines.count, *to),
-            Action::Freeze(axis, count) => self.freeze_lines(sheet, *axis, *count),
-            Action::Arrange(area, order) => self.arrange_rows(sheet, *area, order),
-            Action::Continue(from, into, copies) => self.continue_cells(sheet, *from, *into, *copies),
+            Action::Move(lines, to) => self.move_dimension(sheet, lines.axis, lines.at, lines.count, *to),
+            Action::Freeze(axis, count) => self.freeze_dimension(sheet, *axis, *count),
+            Action::Sort(range, order) => self.sort_rows(sheet, *range, order),
+            Action::Autofill(from, into, copies) => self.autofill(sheet, *from, *into, *copies),
             Action::Filter(filter, hidden) => self.filter_for_all(sheet, filter.as_ref(), hidden),
             Action::AddSheet => self.add_sheet(None).map(|(_, edit)| edit),
             Action::RenameSheet(name) => self.rename_sheet(sheet, name),
             Action::DeleteSheet => self.delete_sheet(sheet),
             Action::Replace(replacement) => self.replace(sheet, replacement),
-            Action::NameCells(area, name) => self.name_cells(sheet, *area, name),
+            Action::NameCells(range, name) => self.name_cells(sheet, *range, name),
             Action::DefineName(name, formula) => self.define_name(sheet, name, formula),
             Action::Note(at, author, text) => self.write_note(sheet, *at, author, text),
-            Action::DeleteNotes(area) => self.delete_notes(sheet, *area),
-            Action::Choices(area, source, strict) => self.set_choices(sheet, *area, source, *strict),
+            Action::DeleteNotes(range) => self.delete_notes(sheet, *range),
+            Action::Validate { range, source, strict } => self.set_validation(sheet, *range, source, *strict),
             Action::Chart(action) => self.act_on_charts(sheet, action),
         }
     }
 
-    /// Returns the area with no merged cell only in part.
-    fn whole_cells(&self, sheet: &str, area: Area) -> Area {
-        self.workbook().sheet(sheet).map_or(area, |sheet| sheet.merged().around(area))
+    /// Carries out actions that one undo takes back together. They must not move rows or columns.
+    ///
+    /// # Errors
+    ///
+    /// An action is refused. The caller makes sure that only the first one can be.
+    pub fn act_all(&mut self, sheet: &str, actions: &[Action]) -> Result<Edit, EditError> {
+        let mut all = self.begin();
+        self.undo_stacks.lock().is_joining = true;
+        let done = actions.iter().try_for_each(|action| self.act(sheet, action).map(|edit| all.extend(edit)));
+        self.undo_stacks.lock().is_joining = false;
+        done.map(|()| all)
     }
 
-    fn fill(&mut self, sheet: &str, area: Area, axis: Axis) -> Result<Edit, EditError> {
-        let lines = if axis == Axis::Row { area.rows() } else { area.cols() };
+    /// Returns the range with no merged cell only in part.
+    fn whole_cells(&self, sheet: &str, range: CellRange) -> CellRange {
+        self.workbook().sheet(sheet).map_or(range, |sheet| sheet.merged().around(range))
+    }
+
+    fn fill(&mut self, sheet: &str, range: CellRange, axis: Axis) -> Result<Edit, EditError> {
+        let lines = if axis == Axis::Row { range.rows() } else { range.cols() };
         if lines == axis.lines() {
             return Err(EditError::TooLarge);
         }
-        let (mut from, mut into) = (area, area);
+        let (mut from, mut into) = (range, range);
         let (first, last, start) = match axis {
             Axis::Row => (&mut from.first_row, &mut from.last_row, &mut into.first_row),
             Axis::Col => (&mut from.first_col, &mut from.last_col, &mut into.first_col),
@@ -222,7 +246,7 @@ impl SheetDocument {
         let active = here.key_at(selection.active.row, selection.active.col);
         let mut style = active.and_then(|key| here.style(key)).cloned().unwrap_or_default();
         let on = !*font.of(&mut style);
-        self.restyle(sheet, self.whole_cells(sheet, selection.area()), |style| *font.of(style) = on)
+        self.restyle(sheet, self.whole_cells(sheet, selection.range()), |style| *font.of(style) = on)
     }
 }
 
@@ -267,7 +291,7 @@ mod tests {
     fn cells_are_filled_with_the_first_row_or_column_and_formulas_move() {
         let mut document = SheetDocument::new(7).unwrap();
         let fill = |document: &mut SheetDocument, one, other, axis| {
-            does(document, Action::Fill(Area::between(at(one), at(other)), axis));
+            does(document, Action::Fill(CellRange::between(at(one), at(other)), axis));
         };
         for (cell, text) in [("A1", "1"), ("B1", "=A1+$A$1"), ("A3", "3")] {
             does(&mut document, Action::Type(at(cell), text.into()));

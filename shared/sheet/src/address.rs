@@ -42,7 +42,7 @@ pub struct Part {
     pub absolute: bool,
 }
 
-/// A cell, or one end of an area. A whole column has no row, and a whole row has no column.
+/// A cell, or one end of a range. A whole column has no row, and a whole row has no column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Corner {
     /// Its row.
@@ -51,7 +51,7 @@ pub struct Corner {
     pub col: Option<Part>,
 }
 
-/// A cell or an area.
+/// A cell or a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reference {
     /// The cell, or one corner.
@@ -62,14 +62,14 @@ pub struct Reference {
 
 impl Reference {
     /// Parses a reference at the start of a text. Also returns its length in bytes. Whole rows and columns
-    /// are always areas.
+    /// are always ranges.
     pub fn read(text: &str) -> Option<(Reference, usize)> {
         let (first, len) = Corner::read(text)?;
         let second = text[len..].strip_prefix(':').and_then(Corner::read);
-        let area = second.filter(|(last, _)| {
+        let range = second.filter(|(last, _)| {
             first.row.is_some() == last.row.is_some() && first.col.is_some() == last.col.is_some()
         });
-        match area {
+        match range {
             Some((last, last_len)) => {
                 let len = len + 1 + last_len;
                 ends_word(&text[len..]).then_some((Reference { first, last: Some(last) }, len))

@@ -7,25 +7,25 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::lines::{Line, Lines};
+use super::dimension::{Dimension, DimensionKey};
 
-/// A cell, given by its row and column, see [`Line`].
+/// A cell, given by its row and column, see [`DimensionKey`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct CellKey {
     /// Its row.
-    pub row: Line,
+    pub row: DimensionKey,
     /// Its column.
-    pub col: Line,
+    pub col: DimensionKey,
 }
 
 /// Rows in a block: one for each bit of [`Block::filled`].
-const ROWS: Line = u64::BITS;
+const ROWS: DimensionKey = u64::BITS;
 
 /// Values by cell.
 #[derive(Debug, Clone)]
 pub struct CellMap<T> {
     /// Blocks by their first row and their column.
-    blocks: BTreeMap<(Line, Line), Arc<Block<T>>>,
+    blocks: BTreeMap<(DimensionKey, DimensionKey), Arc<Block<T>>>,
     len: usize,
 }
 
@@ -39,7 +39,7 @@ struct Block<T> {
 
 impl<T> Block<T> {
     /// Returns the rows with values, from 0.
-    fn rows(&self) -> impl Iterator<Item = Line> + use<T> {
+    fn rows(&self) -> impl Iterator<Item = DimensionKey> + use<T> {
         let mut left = self.filled;
         std::iter::from_fn(move || {
             let row = left.trailing_zeros();
@@ -59,7 +59,7 @@ impl<T> Block<T> {
 }
 
 /// Returns the block of a cell, and the bit of its row.
-fn place(key: CellKey) -> ((Line, Line), u64) {
+fn place(key: CellKey) -> ((DimensionKey, DimensionKey), u64) {
     ((key.row / ROWS * ROWS, key.col), 1 << (key.row % ROWS))
 }
 
@@ -101,14 +101,16 @@ impl<T> CellMap<T> {
     }
 
     /// Returns the numbers of rows and columns up to the last shown cell with a value.
-    pub(super) fn reach(&self, rows: &Lines, cols: &Lines) -> (usize, usize) {
+    pub(super) fn reach(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
         // For each row of a block: the number of rows up to it, or 0 if it is not shown.
         let (mut of, mut up_to) = (None, [0; ROWS as usize]);
         for ((first, col), block) in &self.blocks {
             let Some(col) = cols.position(*col) else { continue };
             if of.replace(*first) != Some(*first) {
-                up_to = std::array::from_fn(|row| rows.position(first + row as Line).map_or(0, |at| at + 1));
+                up_to = std::array::from_fn(|row| {
+                    rows.position(first + row as DimensionKey).map_or(0, |at| at + 1)
+                });
             }
             let row = block.rows().map(|row| up_to[row as usize]).max().unwrap_or(0);
             if row > 0 {
@@ -132,7 +134,7 @@ impl<T: PartialEq> CellMap<T> {
         for place @ (first, col) in self.blocks.keys().chain(only_there) {
             let blocks = [self, other].map(|map| map.blocks.get(place));
             if !matches!(blocks, [Some(one), Some(other)] if Arc::ptr_eq(one, other)) {
-                let differs = |row: &Line| {
+                let differs = |row: &DimensionKey| {
                     let [one, other] = blocks.map(|block| block?.get(1 << row));
                     one != other
                 };
@@ -215,7 +217,7 @@ mod tests {
             for (map, plain) in copies.into_iter().chain([(map, plain)]) {
                 prop_assert_eq!(map.len(), plain.len());
                 prop_assert!(plain.keys().all(|key| map.contains_key(key)));
-                let lines = (Lines::new(Axis::Row), Lines::new(Axis::Col));
+                let lines = (Dimension::new(Axis::Row), Dimension::new(Axis::Col));
                 let end = |line: fn(&CellKey) -> u32| plain.keys().map(line).max().map_or(0, |last| last as usize + 1);
                 prop_assert_eq!(map.reach(&lines.0, &lines.1), (end(|key| key.row), end(|key| key.col)));
                 prop_assert_eq!(map.iter().map(|(key, value)| (key, *value)).collect::<BTreeMap<_, _>>(), plain);

@@ -21,7 +21,7 @@ pub enum Change {
     /// Sheets were added, removed, renamed or moved. All data about any sheet may be outdated.
     Sheets,
     /// Rows or columns of a sheet were added, removed, moved or restyled.
-    Lines(SheetId),
+    Dimension(SheetId),
     /// Two people gave a new order to the same lines at the same time. The order of one of them remains, and
     /// ranges in formulas may have lost some of these lines.
     Reordered(SheetId),
@@ -45,7 +45,7 @@ pub enum Change {
 impl Change {
     /// Returns true if positions of cells may have changed, so that an engine must load the workbook again.
     pub fn moves_cells(&self) -> bool {
-        matches!(self, Change::Sheets | Change::Lines(_) | Change::Names)
+        matches!(self, Change::Sheets | Change::Dimension(_) | Change::Names)
     }
 }
 
@@ -61,6 +61,13 @@ pub struct Edit {
 }
 
 impl Edit {
+    /// Adds a later edit.
+    pub fn extend(&mut self, later: Edit) {
+        self.updates.extend(later.updates);
+        self.changes.extend(later.changes);
+        self.is_partial |= later.is_partial;
+    }
+
     /// Returns the number of cells with new content.
     pub fn changed_cells(&self) -> usize {
         let cells = |change: &Change| if let Change::Cells(_, keys) = change { keys.len() } else { 0 };

@@ -45,6 +45,10 @@ fn looks_like_formula(text: &str) -> bool {
 ///
 /// `room` is the number of bytes that are left for commas and line ends. All sheets of a document share it.
 /// It begins with [`CSV_SEPARATOR_BYTES_MAX`](shared::limits::CSV_SEPARATOR_BYTES_MAX).
+///
+/// # Errors
+///
+/// [`TooSparse`] if the cells are so far apart that the commas and line ends exceed their limit.
 pub fn write(
     sheet: &Sheet,
     filled: &[CellKey],

@@ -13,9 +13,9 @@ use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 use super::changes::{Change, Edit};
 use super::entry::InputContext;
 use super::genesis::genesis;
-use super::history::{Author, History};
 use super::observed::{self, Others, Sink};
 use super::torn::NewOrder;
+use super::undo_stacks::{Author, UndoStacks};
 use super::workbook::Workbook;
 use super::{CHOICES, NAMES, NOTES, SHEETS, read};
 
@@ -31,22 +31,36 @@ pub struct SheetDocument {
     touched: Sink,
     /// A sort or a move of others whose last update is still missing.
     new_order: Option<NewOrder>,
-    pub(super) history: Arc<Mutex<History>>,
+    pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
 
 impl SheetDocument {
     /// Makes a document with an empty first sheet. For `client`, see [`Document::new`].
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate::Engine`] if the merge engine fails to set up the first sheet.
     pub fn new(client: ClientId) -> Result<SheetDocument, BadUpdate> {
         SheetDocument::of(Document::new(Kind::Sheet, client))
     }
 
     /// Loads a document from a snapshot.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
+    /// snapshot is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, BadUpdate> {
         SheetDocument::of(Document::load(Kind::Sheet, client, snapshot)?)
     }
 
     /// Makes a sheet document from a document of kind sheet. A missing first sheet is added with the update
     /// [`genesis`]. It need not be published, because everybody makes the same bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the first sheet cannot be added. It is [`BadUpdate::Engine`] if the document is
+    /// broken or a transaction on it is still open.
     pub fn of(mut document: Document) -> Result<SheetDocument, BadUpdate> {
         document.apply(&genesis())?;
         let broken = |Broken| BadUpdate::Engine;
@@ -58,7 +72,7 @@ impl SheetDocument {
         let workbook = Workbook::read(&document).map_err(broken)?;
         let touched = observed::observe(&sheets, &others);
         let roots = [NAMES, NOTES, CHOICES].into_iter().zip(&others);
-        let history = History::observe(roots.chain([(SHEETS, &sheets)]));
+        let undo_stacks = UndoStacks::observe(roots.chain([(SHEETS, &sheets)]));
         let [names, notes, choices] = others.clone();
         Ok(SheetDocument {
             document,
@@ -70,7 +84,7 @@ impl SheetDocument {
             workbook,
             touched,
             new_order: None,
-            history,
+            undo_stacks,
         })
     }
 
@@ -90,6 +104,10 @@ impl SheetDocument {
     }
 
     /// Applies updates of others in one transaction. Returns the changes, and the result of each update.
+    ///
+    /// # Errors
+    ///
+    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
     pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Change>, Vec<Result<Applied, BadUpdate>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
@@ -101,7 +119,7 @@ impl SheetDocument {
         let mut changes = self.follow().unwrap_or_default();
         if let Some(mut order) = self.new_order.take() {
             for sheet in order.repeating(&self.workbook).filter(|_| has_placed) {
-                self.history.lock().reordered_twice(sheet);
+                self.undo_stacks.lock().reordered_twice(sheet);
             }
             if self.document.read(|txn| order.waits(|id| read::is_moving(txn, &self.sheets, id))) == Ok(true)
             {
@@ -116,32 +134,32 @@ impl SheetDocument {
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
     /// service has one for each person in a browser.
     pub fn act_for(&mut self, author: Author) {
-        let mut history = self.history.lock();
-        history.end_step();
-        history.author = author;
+        let mut undo_stacks = self.undo_stacks.lock();
+        undo_stacks.end_step();
+        undo_stacks.author = author;
     }
 
     /// Returns two flags for an author: undo is possible, redo is possible.
     pub fn undo_state(&self, author: Author) -> (bool, bool) {
-        let can = |direction| self.history.lock().can(author, direction);
+        let can = |direction| self.undo_stacks.lock().can(author, direction);
         (can(Direction::Undo), can(Direction::Redo))
     }
 
     /// Forgets the edits that an author could undo.
     pub fn forget_author(&mut self, author: Author) {
-        self.history.lock().forget(author);
+        self.undo_stacks.lock().forget(author);
     }
 
     /// Returns true if there is an edit to undo.
     pub fn can_undo(&self) -> bool {
-        let history = self.history.lock();
-        history.can(history.author, Direction::Undo)
+        let undo_stacks = self.undo_stacks.lock();
+        undo_stacks.can(undo_stacks.author, Direction::Undo)
     }
 
     /// Returns true if there is an edit to redo.
     pub fn can_redo(&self) -> bool {
-        let history = self.history.lock();
-        history.can(history.author, Direction::Redo)
+        let undo_stacks = self.undo_stacks.lock();
+        undo_stacks.can(undo_stacks.author, Direction::Redo)
     }
 
     /// Changes the document. The results are added to `edit`, which may have earlier changes of the same
@@ -160,15 +178,18 @@ impl SheetDocument {
 
     /// Starts a new edit, which is a new step of undo.
     pub(super) fn begin(&mut self) -> Edit {
-        self.history.lock().end_step();
+        let mut undo_stacks = self.undo_stacks.lock();
+        if !undo_stacks.is_joining {
+            undo_stacks.end_step();
+        }
         Edit::default()
     }
 
     /// Makes edits that nobody can undo.
-    pub(super) fn without_history<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
-        let was_paused = std::mem::replace(&mut self.history.lock().is_paused, true);
+    pub(super) fn without_undo<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
+        let was_paused = std::mem::replace(&mut self.undo_stacks.lock().is_paused, true);
         let outcome = edit(self);
-        self.history.lock().is_paused = was_paused;
+        self.undo_stacks.lock().is_paused = was_paused;
         outcome
     }
 

@@ -19,12 +19,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use shared::limits::FILTER_BYTES_MAX;
+use ts_rs::TS;
 
-use super::lines::Line;
+use super::dimension::DimensionKey;
 use super::workbook::{Sheet, SheetId, Workbook};
 
 /// Condition that the cells of a column meet.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Condition {
     /// Its value is one of these.
@@ -49,11 +50,11 @@ pub enum Condition {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Filter {
     /// The row above the filtered ones.
-    pub header: Line,
+    pub header: DimensionKey,
     /// First and last column.
-    pub cols: (Line, Line),
+    pub cols: (DimensionKey, DimensionKey),
     /// Conditions by column.
-    pub conditions: BTreeMap<Line, Condition>,
+    pub conditions: BTreeMap<DimensionKey, Condition>,
 }
 
 /// The filter of one person.
@@ -62,7 +63,7 @@ pub struct OwnFilter {
     /// The filter.
     pub filter: Filter,
     /// The rows that it leaves out, sorted.
-    pub hidden: Arc<[Line]>,
+    pub hidden: Arc<[DimensionKey]>,
 }
 
 /// The filters of one person, by sheet.
@@ -97,7 +98,7 @@ impl Sheet {
 
     /// Returns the filter for everybody. If two people made one at the same time, the upper one counts.
     pub fn shared_filter(&self) -> Option<Filter> {
-        let place = |(row, _): &(Line, &str)| self.rows().position(*row).unwrap_or(usize::MAX);
+        let place = |(row, _): &(DimensionKey, &str)| self.rows().position(*row).unwrap_or(usize::MAX);
         let (header, cols) = self.rows().filters().min_by_key(place)?;
         let (first, last) = cols.split_once(',')?;
         let cols = (self.cols().line(first)?, self.cols().line(last)?);

@@ -13,11 +13,11 @@ use proptest::test_runner::RngSeed;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use shared::testing::cases;
 
-use super::action::{FontStyle, LineRange};
+use super::action::{DimensionRange, FontStyle};
 use super::rules::{Operand, Rule, Test};
 use super::search::{Query, Replacement};
 use super::style::{Align, Border, BorderLine};
-use super::tests::{area, at, seen, warnings};
+use super::tests::{at, range, seen, warnings};
 use super::*;
 use crate::formula::stored::{Piece, pieces};
 
@@ -34,13 +34,13 @@ enum Act {
     RemoveRule(Index),
     ChangeChart(Index, ChartChange),
     DeleteChart(Index),
-    /// Leaves out some of the rows below the first one of an area.
-    Filter(Area, Vec<bool>),
+    /// Leaves out some of the rows below the first one of a range.
+    Filter(CellRange, Vec<bool>),
     Undelete(Axis),
     MoveSheet(usize),
-    CopyAndPaste(Area, Position),
+    CopyAndPaste(CellRange, Position),
     /// Pastes cut cells into the sheet with this number.
-    CutAndPaste(Area, Position, Index),
+    CutAndPaste(CellRange, Position, Index),
     Undo,
     Redo,
 }
@@ -64,14 +64,14 @@ fn cell() -> impl Strategy<Value = Position> {
     (row(), 0..7usize).prop_map(|(row, col)| at(row, col))
 }
 
-fn cells() -> impl Strategy<Value = Area> {
+fn cells() -> impl Strategy<Value = CellRange> {
     let small = (cell(), 0..3usize, 0..3usize);
-    let small = small.prop_map(|(at, rows, cols)| area(at.row, at.col, at.row + rows, at.col + cols));
+    let small = small.prop_map(|(at, rows, cols)| range(at.row, at.col, at.row + rows, at.col + cols));
     let (rows, cols) = (SHEET_ROWS_MAX - 1, SHEET_COLS_MAX - 1);
     prop_oneof![
         16 => small,
-        1 => (0..7usize).prop_map(move |col| area(0, col, rows, col)),
-        1 => row().prop_map(move |row| area(row, 0, row, cols)),
+        1 => (0..7usize).prop_map(move |col| range(0, col, rows, col)),
+        1 => row().prop_map(move |row| range(row, 0, row, cols)),
     ]
 }
 
@@ -79,8 +79,8 @@ fn axis() -> impl Strategy<Value = Axis> {
     prop_oneof![Just(Axis::Row), Just(Axis::Col)]
 }
 
-fn lines() -> impl Strategy<Value = LineRange> {
-    (axis(), row(), 1..3usize).prop_map(|(axis, at, count)| LineRange { axis, at, count })
+fn lines() -> impl Strategy<Value = DimensionRange> {
+    (axis(), row(), 1..3usize).prop_map(|(axis, at, count)| DimensionRange { axis, at, count })
 }
 
 fn typed() -> impl Strategy<Value = String> {
@@ -127,11 +127,11 @@ fn on_cells() -> impl Strategy<Value = Action> {
     let font = select(vec![FontStyle::Bold, FontStyle::Strike]);
     let continued = (cells(), 1..4usize, 0..3usize, any::<bool>()).prop_map(|(from, more, way, copies)| {
         let into = match way {
-            0 => Area { last_row: from.last_row + more, ..from },
-            1 => Area { last_col: from.last_col + more, ..from },
-            _ => Area { first_row: from.first_row.saturating_sub(more), ..from },
+            0 => CellRange { last_row: from.last_row + more, ..from },
+            1 => CellRange { last_col: from.last_col + more, ..from },
+            _ => CellRange { first_row: from.first_row.saturating_sub(more), ..from },
         };
-        Action::Continue(from, into, copies)
+        Action::Autofill(from, into, copies)
     });
     let replaced = (select(vec!["1", "x", "A"]), select(vec!["2", "", "B"]), any::<bool>());
     let replaced = replaced.prop_map(|(text, with, formulas)| {
@@ -154,7 +154,7 @@ fn on_cells() -> impl Strategy<Value = Action> {
             .prop_map(|(at, author, text)| Action::Note(at, author.into(), text.into())),
         1 => cells().prop_map(Action::DeleteNotes),
         1 => (cells(), select(vec!["yes, no", "=A1:A4", ""]), any::<bool>())
-            .prop_map(|(cells, source, strict)| Action::Choices(cells, source.into(), strict)),
+            .prop_map(|(cells, source, strict)| Action::Validate { range: cells, source: source.into(), strict }),
         1 => cells().prop_map(|cells| Action::NameCells(cells, "Rate".into())),
         1 => select(vec!["=B2", "=A1:A4", ""]).prop_map(|it| Action::DefineName("Rate".into(), it.into())),
         1 => cells().prop_map(|cells| Action::Chart(ChartAction::Insert(cells))),
@@ -165,7 +165,7 @@ fn on_cells() -> impl Strategy<Value = Action> {
 fn on_lines() -> impl Strategy<Value = Action> {
     let sorted = (row(), 2..6usize, 0..4usize, 0..4usize).prop_flat_map(|(row, rows, col, cols)| {
         let order = Just((row..row + rows).collect::<Vec<usize>>()).prop_shuffle();
-        order.prop_map(move |order| Action::Arrange(area(row, col, row + rows - 1, col + cols), order))
+        order.prop_map(move |order| Action::Sort(range(row, col, row + rows - 1, col + cols), order))
     });
     prop_oneof![
         4 => lines().prop_map(Action::Insert),
@@ -258,17 +258,17 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &Act) -> Result<Edit
             Action::Filter((!hidden.is_empty()).then_some(filter), hidden_rows)
         }
         Act::Undelete(axis) => {
-            let gone: Vec<Line> = here.lines(*axis).deleted().take(2).collect();
-            return document.undelete_lines(id, *axis, &gone);
+            let gone: Vec<DimensionKey> = here.lines(*axis).deleted().take(2).collect();
+            return document.undelete_dimension(id, *axis, &gone);
         }
         Act::MoveSheet(to) => return document.move_sheet(id, *to),
         Act::CopyAndPaste(cells, to) => {
             let copied = document.copy(id, *cells)?;
-            return document.paste(id, Area::cell(*to), &copied);
+            return document.paste(id, CellRange::cell(*to), &copied);
         }
         Act::CutAndPaste(cells, to, into) => {
             let (cut, into) = (document.cut(id, *cells)?, into.get(&sheets));
-            return document.paste(into, Area::cell(*to), &cut);
+            return document.paste(into, CellRange::cell(*to), &cut);
         }
         Act::Undo => return document.undo().map_err(EditError::Broken),
         Act::Redo => return document.redo().map_err(EditError::Broken),

@@ -8,8 +8,8 @@ use rustidocs_document::guard;
 use shared::protocol::state_vector::ClientId;
 use yrs::{Array, ArrayPrelim, Map, MapPrelim, MapRef, Transact, TransactionMut, WriteTxn};
 
+use super::dimension::Axis;
 use super::key;
-use super::lines::Axis;
 
 /// Client id that made the first sheet. Nobody edits with this id.
 pub const GENESIS_CLIENT: ClientId = 0;
@@ -17,7 +17,7 @@ pub const GENESIS_CLIENT: ClientId = 0;
 pub const FIRST_SHEET: &str = "s0";
 /// Name of the first sheet.
 pub const FIRST_NAME: &str = "Sheet1";
-/// Number of rows in the shared array of a new sheet. All other rows are implied, see [`super::lines`].
+/// Number of rows in the shared array of a new sheet. All other rows are implied, see [`super::dimension`].
 const ROWS: usize = 100;
 /// Number of columns in the shared array of a new sheet: A to Z.
 const COLS: usize = 26;

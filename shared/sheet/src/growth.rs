@@ -12,7 +12,7 @@ use rustidocs_document::update::walk::Id;
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::lines::{Axis, Line};
+use super::dimension::{Axis, DimensionKey};
 
 /// Maximum number of lines in one update.
 const LINES_MAX: u32 = 1 << 17;
@@ -32,12 +32,12 @@ pub(super) fn client(array: Id) -> ClientId {
 }
 
 /// Returns the updates that add these lines to the array, after the earlier ones.
-pub(super) fn updates(array: Id, axis: Axis, lines: Range<Line>) -> Vec<Vec<u8>> {
+pub(super) fn updates(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<Vec<u8>> {
     let starts = lines.clone().step_by(LINES_MAX as usize);
     starts.map(|start| update(array, axis, start..lines.end.min(start + LINES_MAX))).collect()
 }
 
-fn update(array: Id, axis: Axis, lines: Range<Line>) -> Vec<u8> {
+fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
     let client = client(array);
     let mut out = Vec::with_capacity(lines.len() * 10 + 40);
     // One client with one block.

@@ -23,22 +23,22 @@
 //!
 //! # Layout
 //!
-//! - [`SheetDocument`]: the document as a window or a service uses it. `edit`: operations on it. `area`:
-//!   cells by their positions. `history`: the steps that people can undo.
+//! - [`SheetDocument`]: the document as a window or a service uses it. `edit`: operations on it. `range`:
+//!   cells by their positions. `undo_stacks`: the edits that people can undo.
 //! - [`action`]: what people do with a sheet. [`selection`]: the selected cells. `cursor`: the same for the
 //!   others.
-//! - [`workbook`]: the data of a document: sheets, lines, cells. [`lines`]: rows or columns. `order`: their
-//!   order. `cell_map`: values of many cells. [`merged`]: merged cells.
+//! - [`workbook`]: the data of a document: sheets, rows, columns, cells. [`dimension`]: rows or columns.
+//!   `order`: their order. `cell_map`: values of many cells. [`merged`]: merged cells.
 //! - [`names`]: names for cells, and places to go to. [`search`]: text to find and to replace.
-//! - [`notes`]: notes on cells. [`choices`]: lists from which people choose their content.
+//! - [`notes`]: notes on cells. [`validation`]: lists from which people choose their content.
 //! - [`chart`]: charts over the cells.
 //! - [`cell`]: content of cells. [`entry`]: converts typed text to content. [`style`]: styles of cells.
 //!   `parsed_styles`: those that many cells share. [`palette`]: colours for them. [`rules`]: conditional
 //!   formats.
 //! - [`format`]: number formats. [`locale`]: formats of numbers and dates in a country.
-//! - [`outline`]: groups of lines, which can be collapsed.
+//! - [`outline`]: groups of rows or columns, which can be collapsed.
 //! - [`filter`]: filters of rows. `series`: continues `1`, `2` and `Monday` when cells are filled.
-//! - [`book`]: the form between a document and a file of another program.
+//! - [`imported_workbook`]: the form between a document and a file of another program.
 //! - `table`: reads tables from the clipboard of other programs.
 //! - [`genesis`]: the first sheet, with the same bytes for everybody. `growth`: adds implied rows and columns
 //!   to the shared array.
@@ -50,15 +50,13 @@
 
 pub mod action;
 pub mod address;
-mod area;
-pub mod book;
 pub mod cell;
 pub mod cell_map;
 pub mod changes;
 pub mod chart;
-pub mod choices;
 pub mod csv;
 mod cursor;
+pub mod dimension;
 mod document;
 mod edit;
 pub mod entry;
@@ -67,11 +65,10 @@ pub mod format;
 pub mod formula;
 pub mod genesis;
 mod growth;
-mod history;
+pub mod imported_workbook;
 pub mod json;
 #[cfg(feature = "testing")]
 pub mod laws;
-pub mod lines;
 pub mod locale;
 pub mod merged;
 pub mod names;
@@ -82,6 +79,7 @@ pub mod outline;
 pub mod palette;
 mod parsed_styles;
 pub mod plain;
+mod range;
 mod read;
 pub mod rules;
 pub mod search;
@@ -90,26 +88,28 @@ mod series;
 pub mod style;
 pub mod table;
 mod torn;
+mod undo_stacks;
+pub mod validation;
 pub mod workbook;
 
 pub use action::Action;
-pub use area::{Area, Position};
 pub use cell::Cell;
 pub use cell_map::CellKey;
 pub use changes::{Change, Edit};
 pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout};
+pub use dimension::{Axis, Dimension, DimensionKey};
 pub use document::SheetDocument;
 pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange};
 pub use entry::{InputContext, Typed};
 pub use filter::{Condition, Filter, OwnFilter, OwnFilters};
-pub use history::Author;
-pub use lines::{Axis, Line, Lines};
 pub use locale::Locale;
 pub use merged::Merges;
 pub use order::Order;
+pub use range::{CellRange, Position};
 pub use rustidocs_document::roots::{CHOICES, NAMES, NOTES, SHEETS};
 pub use selection::Selection;
 pub use style::Style;
+pub use undo_stacks::Author;
 pub use workbook::{Sheet, SheetId, Workbook};
 
 /// Keys of a sheet.

@@ -68,6 +68,16 @@ impl Locale {
         Locale::from_environment(|variable| (variable == "LANG").then(|| name.to_owned()))
     }
 
+    /// Returns the locale with a name such as `de_DE` or `de-DE`, or `None` if its language is unknown.
+    pub fn known(name: &str) -> Option<Locale> {
+        known_country(&name.replace('-', "_")).map(|country| Locale::of(country, country, country))
+    }
+
+    /// Returns its name, such as `de_DE`. Of a locale that was mixed from several, it is that of the texts.
+    pub fn name(&self) -> String {
+        self.alphabet.to_string()
+    }
+
     fn of(numeric: Country, time: Country, monetary: Country) -> Locale {
         let decimal = locale_match!(numeric => LC_NUMERIC::DECIMAL_POINT).chars().next().unwrap_or('.');
         let thousands = locale_match!(numeric => LC_NUMERIC::THOUSANDS_SEP).chars().next();
@@ -113,12 +123,18 @@ impl Locale {
 }
 
 fn country(name: &str) -> Country {
+    known_country(name).unwrap_or(Country::en_US)
+}
+
+fn known_country(name: &str) -> Option<Country> {
     let name = name.split('.').next().unwrap_or_default();
     let plain = name.split('@').next().unwrap_or_default();
-    // In some environments, `de` alone means `de_DE`.
-    let doubled = format!("{plain}_{}", plain.to_uppercase());
-    let known = [name, plain, &doubled].into_iter().find_map(|name| Country::try_from(name).ok());
-    known.filter(|country| *country != Country::POSIX).unwrap_or(Country::en_US)
+    // A language alone, or with a country that has no data, stands for its own country: `de` for `de_DE`.
+    let language = plain.split('_').next().unwrap_or_default();
+    let home =
+        if language == "en" { "en_US".to_owned() } else { format!("{language}_{}", language.to_uppercase()) };
+    let known = [name, plain, &home].into_iter().find_map(|name| Country::try_from(name).ok());
+    known.filter(|country| *country != Country::POSIX)
 }
 
 /// Parses a date format such as `%d.%m.%Y` (strftime).

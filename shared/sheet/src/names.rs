@@ -2,7 +2,7 @@
 
 use shared::limits::SHEET_NAME_CHARS_MAX;
 
-use super::area::Area;
+use super::range::CellRange;
 use super::workbook::{SheetId, Workbook};
 use crate::address::parse_cell;
 use crate::formula;
@@ -11,11 +11,11 @@ use crate::formula::scan::{Piece, scan};
 impl Workbook {
     /// Returns the cells that a person names: `B7`, `A1:C5`, `Sheet2!B7`, or a name for formulas. Without a
     /// sheet, they are in the sheet `here`.
-    pub fn place(&self, name: &str, here: &str) -> Option<(SheetId, Area)> {
+    pub fn place(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
         let name = name.trim();
         if let Some(stored) = self.known_name(name).and_then(|known| self.names.get(known)) {
-            let (sheet, area) = formula::referred(stored, self)?;
-            return Some((sheet.id().clone(), area));
+            let (sheet, range) = formula::referred(stored, self)?;
+            return Some((sheet.id().clone(), range));
         }
         let pieces = scan(name).ok()?;
         let [Piece::Reference { sheet, target, .. }] = &pieces[..] else { return None };
@@ -23,11 +23,11 @@ impl Workbook {
             Some(name) => self.sheet_named(name),
             None => self.sheet(here),
         };
-        Some((sheet?.id().clone(), Area::from(target)))
+        Some((sheet?.id().clone(), CellRange::from(target)))
     }
 
     /// Returns a name for formulas as it was made. Upper and lower case are the same.
-    pub(super) fn known_name(&self, name: &str) -> Option<&str> {
+    pub fn known_name(&self, name: &str) -> Option<&str> {
         let lower = name.to_lowercase();
         self.names.keys().find(|known| known.to_lowercase() == lower).map(String::as_str)
     }
@@ -51,20 +51,20 @@ mod tests {
     use super::*;
     use crate::{Axis, EditError, Position, SheetDocument};
 
-    fn area(one: &str, other: &str) -> Area {
-        Area::between(Position::named(one).unwrap(), Position::named(other).unwrap())
+    fn range(one: &str, other: &str) -> CellRange {
+        CellRange::between(Position::named(one).unwrap(), Position::named(other).unwrap())
     }
 
     #[test]
     fn a_person_goes_to_cells_of_any_sheet_and_to_names_that_follow_their_cells() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(Some("Old prices")).unwrap();
-        document.name_cells(&second, area("B2", "B4"), "Prices").unwrap();
-        document.insert_lines(&second, Axis::Row, 0, 1).unwrap();
+        document.name_cells(&second, range("B2", "B4"), "Prices").unwrap();
+        document.insert_dimension(&second, Axis::Row, 0, 1).unwrap();
         let place = |name: &str| document.workbook().place(name, "s0");
-        assert_eq!(place(" b7 "), Some(("s0".into(), area("B7", "B7"))));
-        assert_eq!(place("'Old prices'!A1:C5"), Some((second.clone(), area("A1", "C5"))));
-        assert_eq!(place("prices"), Some((second, area("B3", "B5"))));
+        assert_eq!(place(" b7 "), Some(("s0".into(), range("B7", "B7"))));
+        assert_eq!(place("'Old prices'!A1:C5"), Some((second.clone(), range("A1", "C5"))));
+        assert_eq!(place("prices"), Some((second, range("B3", "B5"))));
         assert_eq!([place("ZZZ1"), place("Missing!A1"), place("A1+A2"), place("")], [None, None, None, None]);
     }
 
@@ -72,12 +72,12 @@ mod tests {
     fn a_name_has_one_meaning_whatever_its_case_and_is_no_cell() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
-        document.name_cells("s0", area("A1", "A1"), "Tax").unwrap();
+        document.name_cells("s0", range("A1", "A1"), "Tax").unwrap();
         document.define_name(&second, "TAX", "=B2").unwrap();
         let names: Vec<_> = document.workbook().names().collect();
         assert_eq!(names, [("Tax", "=Sheet2!$B$2".to_owned())]);
         for name in ["A1", "ZZZ1", "two words", "", "True", "1st"] {
-            assert_eq!(document.name_cells("s0", area("A1", "A1"), name), Err(EditError::Name), "{name}");
+            assert_eq!(document.name_cells("s0", range("A1", "A1"), name), Err(EditError::Name), "{name}");
         }
         document.define_name("s0", "tax", "").unwrap();
         assert_eq!(document.workbook().names().count(), 0);

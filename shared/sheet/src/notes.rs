@@ -10,8 +10,8 @@ use rustidocs_document::people::person::NAME_CHARS_MAX;
 use shared::limits::{NOTE_BYTES_MAX, NOTES_MAX};
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
-use super::area::{Area, Position};
 use super::cell_map::CellKey;
+use super::range::{CellRange, Position};
 use super::workbook::{Sheet, Workbook};
 
 /// The note of a cell: the texts of people, by their names.
@@ -23,11 +23,11 @@ impl Sheet {
         self.notes.get(&cell)
     }
 
-    /// Returns the notes in an area with their cells, row by row.
-    pub fn notes_in(&self, area: Area) -> Vec<(Position, &Note)> {
+    /// Returns the notes in a range with their cells, row by row.
+    pub fn notes_in(&self, range: CellRange) -> Vec<(Position, &Note)> {
         let placed = self.notes.iter().filter_map(|(key, note)| {
             let (row, col) = self.position(*key)?;
-            area.contains((row, col)).then_some((Position { row, col }, note))
+            range.contains((row, col)).then_some((Position { row, col }, note))
         });
         let mut notes: Vec<_> = placed.collect();
         notes.sort_by_key(|(at, _)| *at);

@@ -8,10 +8,10 @@ use yrs::types::{Event, PathSegment};
 use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut};
 
 use super::changes::Change;
-use super::lines::Axis;
+use super::dimension::Axis;
 use super::torn::Placed;
 use super::workbook::{SheetId, Workbook};
-use super::{chart, choices, key, notes, read, rules};
+use super::{chart, key, notes, read, rules, validation};
 
 /// Parts of the document that were changed since the last transfer.
 #[derive(Debug, Default)]
@@ -133,7 +133,7 @@ impl Touched {
             notes::read(txn, notes, workbook);
         }
         if self.choices {
-            choices::read(txn, choices, workbook);
+            validation::read(txn, choices, workbook);
         }
         if self.notes || self.choices {
             changes.push(Change::Notes);
@@ -183,7 +183,7 @@ impl TouchedSheet {
             }
         }
         if lines {
-            changes.push(Change::Lines(id.clone()));
+            changes.push(Change::Dimension(id.clone()));
         }
         let (has_cells, has_styles) = (!self.cells.is_empty(), !self.styles.is_empty());
         // `None` if whole rows or columns have changed.

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::lines::Line;
+use super::dimension::DimensionKey;
 
 /// The order of the rows or columns of a sheet.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -18,7 +18,7 @@ pub struct Order {
 /// Adjacent lines with consecutive numbers. All of them are shown, or all are deleted.
 #[derive(Debug, Clone, PartialEq)]
 struct Run {
-    lines: Range<Line>,
+    lines: Range<DimensionKey>,
     deleted: bool,
     /// Number of shown lines before the run.
     before: u32,
@@ -30,9 +30,9 @@ type RunPosition = (usize, u32);
 impl Order {
     /// Makes the order of these lines, which must not contain a line twice. `deleted` returns the deleted
     /// lines of a range in their order. Of the others, the first `max` are shown.
-    pub(super) fn new<D: Iterator<Item = Line>>(
-        lines: &[Range<Line>],
-        deleted: impl Fn(Range<Line>) -> D,
+    pub(super) fn new<D: Iterator<Item = DimensionKey>>(
+        lines: &[Range<DimensionKey>],
+        deleted: impl Fn(Range<DimensionKey>) -> D,
         max: usize,
     ) -> Order {
         let mut order = Order::default();
@@ -51,7 +51,7 @@ impl Order {
         order
     }
 
-    fn push(&mut self, lines: Range<Line>, deleted: bool) {
+    fn push(&mut self, lines: Range<DimensionKey>, deleted: bool) {
         let count = lines.len() as u32;
         match self.runs.last_mut() {
             _ if lines.is_empty() => return,
@@ -76,7 +76,7 @@ impl Order {
     }
 
     /// Returns the line at a position, from 0.
-    pub fn at(&self, position: usize) -> Option<Line> {
+    pub fn at(&self, position: usize) -> Option<DimensionKey> {
         if position >= self.len() {
             return None;
         }
@@ -89,7 +89,7 @@ impl Order {
     }
 
     /// Returns the position of a line, from 0, or `None` if it is not shown.
-    pub fn position(&self, line: Line) -> Option<usize> {
+    pub fn position(&self, line: DimensionKey) -> Option<usize> {
         let (run, within) = self.run_position(line)?;
         let run = &self.runs[run];
         let position = (run.before + within) as usize;
@@ -98,7 +98,7 @@ impl Order {
 
     /// Returns the first and last position of a range between two lines, in any order, or `None` if none of
     /// its lines is shown.
-    pub fn span(&self, one: Line, other: Line) -> Option<(usize, usize)> {
+    pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {
         let (one, other) = (self.run_position(one)?, self.run_position(other)?);
         let (first, last) = (one.min(other), one.max(other));
         let before = |(run, within): RunPosition, and: u32| {
@@ -110,7 +110,7 @@ impl Order {
     }
 
     /// Returns true if one line comes before another, whether they are shown or not.
-    pub fn comes_before(&self, one: Line, other: Line) -> bool {
+    pub fn comes_before(&self, one: DimensionKey, other: DimensionKey) -> bool {
         matches!((self.run_position(one), self.run_position(other)), (Some(one), Some(other)) if one < other)
     }
 
@@ -128,12 +128,17 @@ impl Order {
         Some((starts[first], end - 1))
     }
 
+    /// Returns the lines that are not deleted, in order, as runs.
+    pub(super) fn runs(&self) -> impl Iterator<Item = Range<DimensionKey>> + '_ {
+        self.runs.iter().filter(|run| !run.deleted).map(|run| run.lines.clone())
+    }
+
     /// Returns the deleted lines, in order.
-    pub fn deleted(&self) -> impl Iterator<Item = Line> + '_ {
+    pub fn deleted(&self) -> impl Iterator<Item = DimensionKey> + '_ {
         self.runs.iter().filter(|run| run.deleted).flat_map(|run| run.lines.clone())
     }
 
-    fn run_position(&self, line: Line) -> Option<RunPosition> {
+    fn run_position(&self, line: DimensionKey) -> Option<RunPosition> {
         let start = |run: &u32| self.runs[*run as usize].lines.start;
         let at = self.by_line.partition_point(|run| start(run) <= line).checked_sub(1)?;
         let run = self.by_line[at] as usize;

@@ -15,7 +15,7 @@ use std::ops::Range;
 
 use shared::limits::{SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX};
 
-use super::lines::{Line, Lines};
+use super::dimension::{Dimension, DimensionKey};
 use super::order::Order;
 
 /// A group as it is shown now.
@@ -35,7 +35,7 @@ pub struct Group {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Outline {
     /// The first and the last line of each group, and true if it is collapsed.
-    stored: BTreeMap<(Line, Line), bool>,
+    stored: BTreeMap<(DimensionKey, DimensionKey), bool>,
     /// The same by their positions: outer groups before inner ones.
     groups: Vec<Group>,
     /// Positions of the lines in collapsed groups, in order.
@@ -51,7 +51,7 @@ impl Group {
 
 impl Outline {
     /// Takes a group from the document. `None` removes it.
-    pub(super) fn set(&mut self, ends: (Line, Line), collapsed: Option<bool>) {
+    pub(super) fn set(&mut self, ends: (DimensionKey, DimensionKey), collapsed: Option<bool>) {
         match collapsed {
             Some(collapsed) => self.stored.insert(ends, collapsed),
             None => self.stored.remove(&ends),
@@ -60,7 +60,7 @@ impl Outline {
 
     /// Finds the positions of the groups, after lines or groups have changed.
     pub(super) fn place(&mut self, order: &Order) {
-        let span = |((one, other), collapsed): (&(Line, Line), &bool)| {
+        let span = |((one, other), collapsed): (&(DimensionKey, DimensionKey), &bool)| {
             let (first, last) = order.span(*one, *other)?;
             Some((first, Reverse(last), *collapsed))
         };
@@ -95,7 +95,7 @@ impl Outline {
     }
 }
 
-impl Lines {
+impl Dimension {
     /// Returns the groups, outer ones before those in them.
     pub fn groups(&self) -> &[Group] {
         &self.outline.groups
@@ -119,13 +119,13 @@ impl Lines {
     }
 
     /// Returns true if nobody sees a line, because it is hidden or in a collapsed group.
-    pub fn is_hidden(&self, line: Line) -> bool {
+    pub fn is_hidden(&self, line: DimensionKey) -> bool {
         let is_collapsed = |at| self.outline.is_collapsed(at);
         self.attributes(line).hidden || self.position(line).is_some_and(is_collapsed)
     }
 
     /// Returns true if this person sees a line: it is not hidden, and no filter leaves it out.
-    pub fn is_seen(&self, line: Line) -> bool {
+    pub fn is_seen(&self, line: DimensionKey) -> bool {
         !self.is_hidden(line) && !self.is_filtered(line)
     }
 
@@ -149,17 +149,17 @@ impl Lines {
     }
 
     /// Returns the stored groups: their first and last lines, and true for collapsed ones.
-    pub(super) fn stored_groups(&self) -> impl Iterator<Item = ((Line, Line), bool)> {
+    pub(super) fn stored_groups(&self) -> impl Iterator<Item = ((DimensionKey, DimensionKey), bool)> {
         self.outline.stored.iter().map(|(ends, collapsed)| (*ends, *collapsed))
     }
 
     /// Returns true for a collapsed group, and `None` if there is no group with these ends.
-    pub(super) fn stored_group(&self, ends: (Line, Line)) -> Option<bool> {
+    pub(super) fn stored_group(&self, ends: (DimensionKey, DimensionKey)) -> Option<bool> {
         self.outline.stored.get(&ends).copied()
     }
 
     /// Returns the key of a group in the document.
-    pub(super) fn group_key(&self, (first, last): (Line, Line)) -> String {
+    pub(super) fn group_key(&self, (first, last): (DimensionKey, DimensionKey)) -> String {
         format!("{}:{}/g", self.id(first), self.id(last))
     }
 }

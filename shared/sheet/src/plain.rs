@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::format::calendar::Moment;
+use super::format::calendar::DateTimeSerial;
 use super::format::{self, NumberFormat, NumberKind};
 use super::locale::Locale;
 
@@ -18,13 +18,13 @@ pub enum Origin {
 
 /// Returns a number as text.
 pub fn text(number: f64, format: Option<&str>, origin: Origin) -> String {
-    moment(number, format).unwrap_or_else(|| digits(number, origin))
+    date_time(number, format).unwrap_or_else(|| digits(number, origin))
 }
 
 /// Returns a number as JSON. Dates and times become strings.
 pub fn json(number: f64, format: Option<&str>, origin: Origin) -> Value {
-    if let Some(moment) = moment(number, format) {
-        return moment.into();
+    if let Some(date_time) = date_time(number, format) {
+        return date_time.into();
     }
     let number = digits(number, origin).parse().unwrap_or(number);
     if number.fract() == 0.0 && number.abs() < 9e15 { (number as i64).into() } else { number.into() }
@@ -38,16 +38,16 @@ fn digits(number: f64, origin: Origin) -> String {
 }
 
 /// Returns `2026-02-14`, `2026-02-14 12:30:00` or `14:24:00` if the format is for dates or times.
-fn moment(number: f64, format: Option<&str>) -> Option<String> {
+fn date_time(number: f64, format: Option<&str>) -> Option<String> {
     let format = NumberFormat::parse(format?);
-    let moment = Moment::of(number).filter(|_| format.number_kind() == NumberKind::Moment)?;
+    let date_time = DateTimeSerial::of(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
     let (is_dated, is_duration) = format.is_dated();
-    let code = match (is_dated, moment.time()) {
+    let code = match (is_dated, date_time.time()) {
         (true, 0) => "yyyy-mm-dd",
         (false, _) if is_duration || (0.0..1.0).contains(&number) => "[hh]:mm:ss",
         _ => "yyyy-mm-dd hh:mm:ss",
     };
-    let code = if moment.time() % 1000 == 0 { code.to_owned() } else { format!("{code}.000") };
+    let code = if date_time.time() % 1000 == 0 { code.to_owned() } else { format!("{code}.000") };
     Some(format::show(number, Some(&code), &Locale::default()))
 }
 

@@ -13,16 +13,20 @@ use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn};
 
 use super::cell::Cell;
 use super::cell_map::CellKey;
-use super::lines::{Axis, LineAttributes, Lines};
+use super::dimension::{Axis, Dimension, DimensionProperties};
 use super::rules::{self, Entry, Kept};
 use super::workbook::{Sheet, SheetId, Workbook};
-use super::{choices, key, notes};
+use super::{key, notes, validation};
 
 /// Placeholder for all rows or all columns in the key of a style.
 pub(super) const ALL: &str = "*";
 
 impl Workbook {
     /// Reads the workbook of a whole document.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
     pub fn read(document: &Document) -> Result<Workbook, Broken> {
         document.read(|txn| {
             let mut workbook = Workbook::default();
@@ -36,7 +40,7 @@ impl Workbook {
                 notes::read(txn, &notes, &mut workbook);
             }
             if let Some(choices) = txn.get_map(super::CHOICES) {
-                choices::read(txn, &choices, &mut workbook);
+                validation::read(txn, &choices, &mut workbook);
             }
             workbook
         })
@@ -130,7 +134,7 @@ fn ids<T: ReadTxn>(txn: &T, order: &ArrayRef) -> Vec<Option<Arc<str>>> {
     order.iter(txn).map(id).collect()
 }
 
-fn take_attribute(lines: &mut Lines, key: &str, value: Option<&Out>) {
+fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
     let Some((id, name)) = key.rsplit_once('/') else { return };
     if let Some((first, last)) = id.split_once(':').filter(|_| name == "g") {
         let ends = (lines.intern(first), lines.intern(last));
@@ -146,10 +150,10 @@ fn take_attribute(lines: &mut Lines, key: &str, value: Option<&Out>) {
     let old = lines.attributes(line);
     let size = |value: Option<&Out>| number(value.cloned()).filter(|size| (1.0..10_000.0).contains(size));
     let attributes = match name {
-        "d" => LineAttributes { deleted: flag(value.cloned()), ..old },
-        "x" => LineAttributes { hidden: flag(value.cloned()), ..old },
-        "h" => LineAttributes { size: size(value), ..old },
-        "q" => LineAttributes { filtered: flag(value.cloned()), ..old },
+        "d" => DimensionProperties { deleted: flag(value.cloned()), ..old },
+        "x" => DimensionProperties { hidden: flag(value.cloned()), ..old },
+        "h" => DimensionProperties { size: size(value), ..old },
+        "q" => DimensionProperties { filtered: flag(value.cloned()), ..old },
         _ => old,
     };
     lines.set_attributes(line, attributes);
@@ -280,7 +284,7 @@ fn take_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKe
 
 fn take_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
     let entry = json.and_then(|json| Entry::from_json(&json));
-    let corners = entry.as_ref().and_then(|entry| corners(sheet, &entry.area));
+    let corners = entry.as_ref().and_then(|entry| corners(sheet, &entry.range));
     match entry.zip(corners) {
         Some((Entry { order, rule, .. }, corners)) => {
             sheet.kept_rules.insert(id.into(), Kept { corners, order, rule })
@@ -289,7 +293,7 @@ fn take_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
     };
 }
 
-/// Reads the corners of an area.
+/// Reads the corners of a range.
 fn corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
     let mut corner = |text: &str| {
         let (row, col) = text.split_once(':')?;

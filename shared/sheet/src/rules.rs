@@ -10,11 +10,12 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use shared::limits::{RULE_BYTES_MAX, SHEET_REPEATED_CELLS_MAX};
+use ts_rs::TS;
 
 use super::cell_map::CellKey;
 use super::entry::{InputContext, Typed};
 use super::style::Style;
-use super::{Area, Position, Sheet, format};
+use super::{CellRange, Position, Sheet, format};
 
 /// Start of the keys of rules.
 pub(super) const KEY: &str = "if/";
@@ -34,7 +35,7 @@ pub struct Rule {
 }
 
 /// A condition for the value of a cell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "lowercase")]
 pub enum Test {
     /// A number above another one.
@@ -55,7 +56,7 @@ pub enum Test {
     Contains,
     /// The cell is empty.
     Empty,
-    /// Several cells of the area have this value.
+    /// Several cells of the range have this value.
     Duplicate,
 }
 
@@ -74,18 +75,18 @@ pub enum Operand {
 pub struct StoredRule {
     /// Its id.
     pub id: Arc<str>,
-    /// Its current area.
-    pub area: Area,
+    /// Its current range.
+    pub range: CellRange,
     /// The rule.
     pub rule: Rule,
 }
 
-/// A rule as the document has it. The area is given by its corners.
+/// A rule as the document has it. The range is given by its corners.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Entry {
     /// Two corners: `<row>:<col>,<row>:<col>`.
     #[serde(rename = "a")]
-    pub(super) area: String,
+    pub(super) range: String,
     /// Number that orders the rules. Of several rules that hold, the first one counts.
     #[serde(rename = "o", default)]
     pub(super) order: f64,
@@ -93,16 +94,16 @@ pub(super) struct Entry {
     pub(super) rule: Rule,
 }
 
-/// The values that several cells of an area have, as texts that are equal if the values are.
+/// The values that several cells of a range have, as texts that are equal if the values are.
 pub type Repeated = Arc<HashSet<String>>;
 
-/// Repeated values by the area of their rules.
-pub type RepeatedByArea = Vec<(Area, Repeated)>;
+/// Repeated values by the range of their rules.
+pub type RepeatedByRange = Vec<(CellRange, Repeated)>;
 
 /// Repeated values with the number of the calculation to which they belong. They are forgotten when a cell
 /// changes.
 #[derive(Debug, Default)]
-pub struct RepeatedValues(Mutex<Option<(u64, RepeatedByArea)>>);
+pub struct RepeatedValues(Mutex<Option<(u64, RepeatedByRange)>>);
 
 /// A rule with its corners, for the workbook.
 #[derive(Debug, Clone)]
@@ -226,50 +227,50 @@ impl Entry {
 }
 
 impl RepeatedValues {
-    /// Returns the repeated values of an area. `find` finds those of all areas, if they are not known.
-    pub fn of(&self, area: Area, calculation: u64, find: impl FnOnce() -> RepeatedByArea) -> Repeated {
+    /// Returns the repeated values of a range. `find` finds those of all ranges, if they are not known.
+    pub fn of(&self, range: CellRange, calculation: u64, find: impl FnOnce() -> RepeatedByRange) -> Repeated {
         let mut kept = self.0.lock();
         if !matches!(&*kept, Some((known, _)) if *known == calculation) {
             *kept = Some((calculation, find()));
         }
         let mut known = kept.iter().flat_map(|(_, known)| known);
-        known.find(|(other, _)| *other == area).map(|(_, values)| values.clone()).unwrap_or_default()
+        known.find(|(other, _)| *other == range).map(|(_, values)| values.clone()).unwrap_or_default()
     }
 }
 
 impl Sheet {
-    /// Returns the areas in which rules search for repeated values, each once. Together they have at most
+    /// Returns the ranges in which rules search for repeated values, each once. Together they have at most
     /// [`SHEET_REPEATED_CELLS_MAX`] filled cells. `filled` returns all filled cells of the sheet, and `new`
-    /// is the area of one more rule.
-    pub fn searched_areas<K: Iterator<Item = CellKey>>(
+    /// is the range of one more rule.
+    pub fn searched_ranges<K: Iterator<Item = CellKey>>(
         &self,
-        new: Option<Area>,
+        new: Option<CellRange>,
         filled: impl Fn() -> K,
-    ) -> Vec<Area> {
+    ) -> Vec<CellRange> {
         let rules = self.rules().iter().filter(|stored| stored.rule.test == Test::Duplicate);
-        let mut areas: Vec<Area> = Vec::new();
-        for area in rules.map(|stored| stored.area).chain(new) {
-            if !areas.contains(&area) {
-                areas.push(area);
+        let mut ranges: Vec<CellRange> = Vec::new();
+        for range in rules.map(|stored| stored.range).chain(new) {
+            if !ranges.contains(&range) {
+                ranges.push(range);
             }
         }
         let all = filled().count();
-        let mut counts: Vec<usize> = areas.iter().map(|area| area.cells().min(all)).collect();
+        let mut counts: Vec<usize> = ranges.iter().map(|range| range.cells().min(all)).collect();
         if counts.iter().sum::<usize>() > SHEET_REPEATED_CELLS_MAX {
             counts.fill(0);
             for at in filled().filter_map(|key| self.position(key)) {
-                for (area, count) in areas.iter().zip(&mut counts) {
-                    *count += usize::from(area.contains(at));
+                for (range, count) in ranges.iter().zip(&mut counts) {
+                    *count += usize::from(range.contains(at));
                 }
             }
         }
         let mut room = SHEET_REPEATED_CELLS_MAX;
-        let fitting = areas.into_iter().zip(counts).filter(|(_, count)| {
+        let fitting = ranges.into_iter().zip(counts).filter(|(_, count)| {
             let left = room.checked_sub(*count);
             room = left.unwrap_or(room);
             left.is_some()
         });
-        fitting.map(|(area, _)| area).collect()
+        fitting.map(|(range, _)| range).collect()
     }
 }
 
@@ -283,7 +284,7 @@ impl Clone for RepeatedValues {
 impl StoredRule {
     /// Returns the values of the condition as texts, in the number format of the first cell.
     pub fn shown_values(&self, sheet: &Sheet) -> Vec<String> {
-        let key = sheet.key_at(self.area.first_row, self.area.first_col);
+        let key = sheet.key_at(self.range.first_row, self.range.first_col);
         let code = key.and_then(|key| sheet.number_format(key));
         let text = |value: &Operand| match value {
             Operand::Number(number) => format::show(*number, code, sheet.locale()),
@@ -294,6 +295,6 @@ impl StoredRule {
 
     /// Returns true if the rule is for this cell.
     pub fn is_for(&self, at: Position) -> bool {
-        self.area.contains((at.row, at.col))
+        self.range.contains((at.row, at.col))
     }
 }

@@ -1,11 +1,12 @@
 //! Text that is searched in cells, and what replaces it.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
 
-use super::area::Position;
+use super::range::Position;
 
 /// A searched text.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
 pub struct Query {
     /// The text. If it is empty, nothing is found.

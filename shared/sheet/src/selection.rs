@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::Sheet;
-pub use super::{Area, Position};
+pub use super::{CellRange, Position};
 
 /// A rectangle of cells with one active cell in a corner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,6 +36,16 @@ pub enum Step {
     End,
 }
 
+/// The whole range, with its first cell active.
+impl From<CellRange> for Selection {
+    fn from(range: CellRange) -> Selection {
+        Selection {
+            active: Position { row: range.first_row, col: range.first_col },
+            extent: Position { row: range.last_row, col: range.last_col },
+        }
+    }
+}
+
 impl Selection {
     /// A selection of one cell.
     pub fn cell(at: Position) -> Selection {
@@ -58,8 +68,8 @@ impl Selection {
     }
 
     /// All selected cells.
-    pub fn area(&self) -> Area {
-        Area::between(self.active, self.extent)
+    pub fn range(&self) -> CellRange {
+        CellRange::between(self.active, self.extent)
     }
 
     /// Returns true if only one cell is selected.

@@ -3,7 +3,7 @@
 use chrono::{Datelike, Months, NaiveDate};
 
 use super::entry::Typed;
-use super::format::calendar::{DAY, Moment, day};
+use super::format::calendar::{DAY, DateTimeSerial, day};
 use super::format::{NumberFormat, NumberKind, exact};
 use super::locale::Locale;
 
@@ -46,14 +46,14 @@ impl Series {
         });
         if let Some(numbers) = numbers.collect::<Option<Vec<_>>>() {
             let (first, format) = numbers.first()?;
-            let is_moment = |format: &Option<NumberFormat>| {
-                format.as_ref().is_some_and(|format| format.number_kind() == NumberKind::Moment)
+            let is_date_time = |format: &Option<NumberFormat>| {
+                format.as_ref().is_some_and(|format| format.number_kind() == NumberKind::DateTime)
             };
             let values: Vec<f64> = numbers.iter().map(|(number, _)| *number).collect();
             return match format {
-                Some(format) if numbers.iter().all(|(_, format)| is_moment(format)) => {
+                Some(format) if numbers.iter().all(|(_, format)| is_date_time(format)) => {
                     let code = given.first().and_then(|(_, code)| *code).unwrap_or_default();
-                    moments(&values, format.is_dated().0, code)
+                    date_times(&values, format.is_dated().0, code)
                 }
                 _ => {
                     let step = values.get(1)? - first;
@@ -76,12 +76,12 @@ impl Series {
             Series::Numbers { .. } => Typed::Number(self.number(n)?, None),
             Series::Moments { first, step } => {
                 let milliseconds = first.checked_add(step.checked_mul(n)?)?;
-                Typed::Number(Moment { milliseconds }.number(), None)
+                Typed::Number(DateTimeSerial { milliseconds }.number(), None)
             }
             Series::Months { year, month, day, step, time } => {
                 let date = in_month(*year, *month, *day, step.checked_mul(n)?)?;
                 let milliseconds = date.checked_mul(DAY)? + time;
-                Typed::Number(Moment { milliseconds }.number(), None)
+                Typed::Number(DateTimeSerial { milliseconds }.number(), None)
             }
             Series::Names { names, first, step, case } => {
                 let at = step.wrapping_mul(n).wrapping_add(*first).rem_euclid(names.len() as i64);
@@ -119,18 +119,19 @@ fn places(number: f64) -> usize {
 
 /// Finds the rule of dates and times. A single date goes on with the next day, and a single time with the
 /// next hour.
-fn moments(values: &[f64], is_dated: bool, code: &str) -> Option<Series> {
-    let moments: Vec<Moment> = values.iter().map(|value| Moment::of(*value)).collect::<Option<_>>()?;
-    let first = *moments.first()?;
+fn date_times(values: &[f64], is_dated: bool, code: &str) -> Option<Series> {
+    let date_times: Vec<DateTimeSerial> =
+        values.iter().map(|value| DateTimeSerial::of(*value)).collect::<Option<_>>()?;
+    let first = *date_times.first()?;
     let date = first.date().filter(|_| is_dated);
     let months = |step| {
         let date = date?;
         // The 31st goes on with the last day of a shorter month.
-        let day = moments.iter().filter_map(|moment| Some(moment.date()?.day())).max()?;
+        let day = date_times.iter().filter_map(|date_time| Some(date_time.date()?.day())).max()?;
         let (year, month, time) = (date.year(), date.month(), first.time());
         Some(Series::Months { year, month, day, step, time })
     };
-    let Some(second) = moments.get(1) else {
+    let Some(second) = date_times.get(1) else {
         return match date {
             Some(_) if !code.contains(['d', 'D']) => months(if code.contains(['m', 'M']) { 1 } else { 12 }),
             Some(_) => Some(Series::Moments { first: first.milliseconds, step: DAY }),
@@ -138,9 +139,10 @@ fn moments(values: &[f64], is_dated: bool, code: &str) -> Option<Series> {
         };
     };
     let follows = |series: &Series| {
-        let same =
-            |(n, moment): (usize, &Moment)| series.at(n as i64) == Some(Typed::Number(moment.number(), None));
-        moments.iter().enumerate().all(same)
+        let same = |(n, date_time): (usize, &DateTimeSerial)| {
+            series.at(n as i64) == Some(Typed::Number(date_time.number(), None))
+        };
+        date_times.iter().enumerate().all(same)
     };
     let count = |date: NaiveDate| i64::from(date.year()) * 12 + i64::from(date.month0());
     let step =

@@ -3,21 +3,27 @@
 
 use serde::{Deserialize, Serialize};
 use shared::limits::STYLE_BYTES_MAX;
+use ts_rs::TS;
 
 /// Style of a cell. Missing fields have their default.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
 pub struct Style {
     /// Bold.
     #[serde(rename = "b", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
     pub bold: bool,
     /// Italic.
     #[serde(rename = "i", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
     pub italic: bool,
     /// Underlined.
     #[serde(rename = "u", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
     pub underline: bool,
     /// Struck through.
     #[serde(rename = "s", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
     pub strike: bool,
     /// Text colour, `#rrggbb`.
     #[serde(rename = "c", default, skip_serializing_if = "Option::is_none")]
@@ -36,14 +42,16 @@ pub struct Style {
     pub vertical: Option<VerticalAlign>,
     /// True if a long text is shown in several lines.
     #[serde(rename = "w", default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
     pub wrap: bool,
     /// Lines at the sides of the cell.
     #[serde(rename = "l", default, skip_serializing_if = "Borders::is_empty")]
+    #[ts(as = "Option<_>")]
     pub borders: Borders,
 }
 
 /// Horizontal position of the text in a cell.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
 #[serde(rename_all = "lowercase")]
 pub enum Align {
     /// At the left, as texts are without a style.
@@ -56,7 +64,7 @@ pub enum Align {
 }
 
 /// Vertical position of the text in a cell.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
 #[serde(rename_all = "lowercase")]
 pub enum VerticalAlign {
     /// At the top.
@@ -69,7 +77,8 @@ pub enum VerticalAlign {
 }
 
 /// Lines at the four sides of a cell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
 pub struct Borders {
     /// Above the cell.
     #[serde(rename = "t", default, skip_serializing_if = "Option::is_none")]
@@ -86,7 +95,8 @@ pub struct Borders {
 }
 
 /// A line at a side of a cell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[ts(optional_fields)]
 pub struct Border {
     /// Kind of the line.
     #[serde(rename = "k", default)]
@@ -97,7 +107,7 @@ pub struct Border {
 }
 
 /// Kind of a line. The names are those of the formats of office programs.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
 #[serde(rename_all = "lowercase")]
 pub enum BorderLine {
     /// 1 pixel.

@@ -17,8 +17,8 @@ pub(super) fn at(row: usize, col: usize) -> Position {
     Position { row, col }
 }
 
-pub(super) fn area(first_row: usize, first_col: usize, last_row: usize, last_col: usize) -> Area {
-    Area { first_row, first_col, last_row, last_col }
+pub(super) fn range(first_row: usize, first_col: usize, last_row: usize, last_col: usize) -> CellRange {
+    CellRange { first_row, first_col, last_row, last_col }
 }
 
 /// Passes an edit on in many short pieces, as a long one travels. Returns the warnings that the person gets.
@@ -32,11 +32,11 @@ pub(super) fn warnings(edit: &Edit, to: &mut SheetDocument) -> Vec<Change> {
 /// new sheet.
 const SEEN: usize = 260;
 
-/// Returns the texts that must be typed to get the cells of an area in the first sheet.
-pub(super) fn typed(document: &SheetDocument, area: Area) -> Vec<String> {
+/// Returns the texts that must be typed to get the cells of a range in the first sheet.
+pub(super) fn typed(document: &SheetDocument, range: CellRange) -> Vec<String> {
     let workbook = document.workbook();
     let sheet = workbook.sheet(FIRST_SHEET).unwrap();
-    area.positions().map(|at| workbook.typed(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
+    range.positions().map(|at| workbook.typed(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
 }
 
 /// Returns everything that a person sees, with formulas as they are shown.
@@ -56,15 +56,15 @@ pub(super) fn seen(document: &SheetDocument) -> Vec<String> {
         for (key, at) in sheet.cells().filter_map(|(key, _)| Some((key, sheet.position(key)?))) {
             cells.insert(at, format!("{:?} {:?}", workbook.typed(sheet, key), sheet.style(key)));
         }
-        for Position { row, col } in area(0, 0, 12, 12).positions() {
+        for Position { row, col } in range(0, 0, 12, 12).positions() {
             let style = sheet.key_at(row, col).and_then(|key| sheet.style(key));
             cells.entry((row, col)).or_insert_with(|| format!("{style:?}"));
         }
         seen.push(format!("{cells:?}"));
         seen.push(format!("{:?}", sheet.merges().collect::<Vec<_>>()));
-        seen.push(format!("{:?} {:?}", sheet.rules(), sheet.notes_in(area(0, 0, SEEN, SEEN))));
+        seen.push(format!("{:?} {:?}", sheet.rules(), sheet.notes_in(range(0, 0, SEEN, SEEN))));
         let chart = |(id, chart): (&str, &Chart)| {
-            let place = (chart.area(sheet), chart.place(sheet), chart.size);
+            let place = (chart.range(sheet), chart.place(sheet), chart.size);
             format!("{id} {:?} {:?} {:?} {place:?}", chart.kind, chart.title, chart.layout)
         };
         seen.push(format!("{:?}", sheet.charts().map(chart).collect::<Vec<_>>()));
@@ -76,9 +76,10 @@ pub(super) fn seen(document: &SheetDocument) -> Vec<String> {
         seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.lines(axis).frozen())));
     }
     seen.push(format!("{:?}", workbook.names().collect::<Vec<_>>()));
-    let list = |(id, list): (&String, &choices::Choices)| {
-        let place = formula::referred(&list.cells, workbook).map(|(sheet, area)| (sheet.id().clone(), area));
-        format!("{id} {place:?} {} {}", workbook.typed_choices(FIRST_SHEET, list), list.strict)
+    let list = |(id, list): (&String, &validation::DataValidation)| {
+        let place =
+            formula::referred(&list.cells, workbook).map(|(sheet, range)| (sheet.id().clone(), range));
+        format!("{id} {place:?} {} {}", workbook.typed_validation(FIRST_SHEET, list), list.strict)
     };
     seen.push(format!("{:?}", workbook.choices.iter().map(list).collect::<Vec<_>>()));
     seen
@@ -116,7 +117,7 @@ fn what_one_types_the_other_sees_as_changed_cells() {
     assert_eq!(sheet.style(sheet.key_at(1, 0).unwrap()).unwrap().number_format.as_deref(), Some("0%"));
     assert_eq!(all[1].workbook().typed(sheet, sheet.key_at(2, 1).unwrap()), "=SUM(A1:A2)");
     let key = sheet.key_at(0, 0).unwrap();
-    let edit = all[0].clear(FIRST_SHEET, area(0, 0, 0, 5)).unwrap();
+    let edit = all[0].clear(FIRST_SHEET, range(0, 0, 0, 5)).unwrap();
     let (changes, _) = all[1].apply(&[&edit.updates[0]]);
     assert_eq!(changes, [Change::Cells(FIRST_SHEET.into(), vec![key])]);
     assert_eq!(all[1].workbook().sheets()[0].cell(key), None);
@@ -164,7 +165,7 @@ fn a_sheet_reaches_to_its_last_cell_and_costs_only_what_is_filled() {
     assert_eq!(all[0].type_into(FIRST_SHEET, at(row + 1, 0), "x"), Err(EditError::Beyond));
     assert_eq!(all[0].type_into(FIRST_SHEET, at(0, col + 1), "x"), Err(EditError::Beyond));
     assert_eq!(
-        all[0].insert_lines(FIRST_SHEET, Axis::Row, 5, 1),
+        all[0].insert_dimension(FIRST_SHEET, Axis::Row, 5, 1),
         Err(EditError::Beyond),
         "it would push a cell out"
     );
@@ -179,7 +180,7 @@ fn rows_that_two_people_insert_at_once_far_down_stand_where_each_put_them() {
     all[0].type_all(FIRST_SHEET, &rows).unwrap();
     sync_all(&mut all);
     for (person, row, text) in [(0, 300, "ana"), (1, 200, "ben")] {
-        all[person].insert_lines(FIRST_SHEET, Axis::Row, row, 1).unwrap();
+        all[person].insert_dimension(FIRST_SHEET, Axis::Row, row, 1).unwrap();
         all[person].type_into(FIRST_SHEET, at(row, 0), text).unwrap();
     }
     sync_all(&mut all);
@@ -206,11 +207,11 @@ fn rows_that_an_older_program_added_at_the_end_are_those_that_were_there() {
         rows.insert(txn, 105, "1-zz");
     });
     grown.unwrap();
-    all[0].insert_lines(FIRST_SHEET, Axis::Row, 50, 1).unwrap();
+    all[0].insert_dimension(FIRST_SHEET, Axis::Row, 50, 1).unwrap();
     sync_all(&mut all);
-    all[0].insert_lines(FIRST_SHEET, Axis::Row, 112, 1).unwrap();
+    all[0].insert_dimension(FIRST_SHEET, Axis::Row, 112, 1).unwrap();
     all[0].type_into(FIRST_SHEET, at(300, 0), "further down").unwrap();
-    all[0].insert_lines(FIRST_SHEET, Axis::Row, 200, 1).unwrap();
+    all[0].insert_dimension(FIRST_SHEET, Axis::Row, 200, 1).unwrap();
     sync_all(&mut all);
     assert_eq!(seen(&all[0]), seen(&all[1]));
     for (row, is) in [(91, "old"), (113, "new"), (301, "further down")] {
@@ -222,10 +223,10 @@ fn rows_that_an_older_program_added_at_the_end_are_those_that_were_there() {
 fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
     let mut all = people(1);
     let (rows, cols) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
-    all[0].restyle(FIRST_SHEET, area(3, 0, 3, 1), |style| style.italic = true).unwrap();
-    all[0].restyle(FIRST_SHEET, area(4, 0, 4, cols), |style| style.underline = true).unwrap();
+    all[0].restyle(FIRST_SHEET, range(3, 0, 3, 1), |style| style.italic = true).unwrap();
+    all[0].restyle(FIRST_SHEET, range(4, 0, 4, cols), |style| style.underline = true).unwrap();
     let before = stored_rows(&all[0]);
-    all[0].restyle(FIRST_SHEET, area(1, 0, rows, 0), |style| style.bold = true).unwrap();
+    all[0].restyle(FIRST_SHEET, range(1, 0, rows, 0), |style| style.bold = true).unwrap();
     let looks = |document: &SheetDocument, row: usize, col: usize| {
         let sheet = &document.workbook().sheets()[0];
         let style = sheet.style(sheet.key_at(row, col).unwrap()).cloned().unwrap_or_default();
@@ -240,7 +241,7 @@ fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
     let none = (false, false, false);
     let column = [none, bold, bold_italic, bold_underline, bold, italic, underline, none];
     assert_eq!(shown(&all[0]), column);
-    all[0].restyle(FIRST_SHEET, area(0, 0, rows, cols), |style| style.bold = true).unwrap();
+    all[0].restyle(FIRST_SHEET, range(0, 0, rows, cols), |style| style.bold = true).unwrap();
     let whole = [bold, bold, bold_italic, bold_underline, bold, bold_italic, bold_underline, bold];
     assert_eq!(shown(&all[0]), whole);
     all[0].undo().unwrap();
@@ -259,19 +260,19 @@ fn deleting_and_hiding_cost_what_is_filled_and_references_into_what_is_gone_say_
         .type_all(FIRST_SHEET, &[(at(0, 0), "=A31"), (at(1, 0), "=SUM(A5:A1048576)"), (at(9, 0), "9")])
         .unwrap();
     let before = stored_rows(document);
-    document.delete_lines(FIRST_SHEET, Axis::Row, 20, shared::limits::SHEET_ROWS_MAX - 20).unwrap();
+    document.delete_dimension(FIRST_SHEET, Axis::Row, 20, shared::limits::SHEET_ROWS_MAX - 20).unwrap();
     assert_eq!((text(document, 0, 0), text(document, 9, 0)), ("=#REF!".into(), "9".into()));
     assert!(stored_rows(document) < before + 300);
     document.undo().unwrap();
-    document.insert_lines(FIRST_SHEET, Axis::Row, 15, 2).unwrap();
+    document.insert_dimension(FIRST_SHEET, Axis::Row, 15, 2).unwrap();
     assert_eq!(text(document, 0, 0), "=A33", "nothing is there yet, but somebody counts on it");
     document.undo().unwrap();
     assert_eq!((text(document, 0, 0), text(document, 1, 0)), ("=A31".into(), "=SUM(A5:A1048576)".into()));
-    document.hide_lines(FIRST_SHEET, Axis::Row, 300, 2, true).unwrap();
-    document.hide_lines(FIRST_SHEET, Axis::Row, 0, shared::limits::SHEET_ROWS_MAX, false).unwrap();
+    document.hide_dimension(FIRST_SHEET, Axis::Row, 300, 2, true).unwrap();
+    document.hide_dimension(FIRST_SHEET, Axis::Row, 0, shared::limits::SHEET_ROWS_MAX, false).unwrap();
     assert_eq!(document.workbook().sheets()[0].rows().with_attributes(), []);
     assert_eq!(
-        document.hide_lines(FIRST_SHEET, Axis::Row, 300, shared::limits::SHEET_ROWS_MAX, true),
+        document.hide_dimension(FIRST_SHEET, Axis::Row, 300, shared::limits::SHEET_ROWS_MAX, true),
         Err(EditError::TooLarge)
     );
 }
@@ -281,8 +282,8 @@ fn a_row_moved_by_two_people_at_once_appears_once() {
     let mut all = people(3);
     all[0].type_into(FIRST_SHEET, at(5, 0), "moved").unwrap();
     sync_all(&mut all);
-    all[0].move_lines(FIRST_SHEET, Axis::Row, 5, 1, 0).unwrap();
-    all[1].move_lines(FIRST_SHEET, Axis::Row, 5, 1, 10).unwrap();
+    all[0].move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 0).unwrap();
+    all[1].move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 10).unwrap();
     all[2].type_into(FIRST_SHEET, at(5, 1), "edited").unwrap();
     assert_eq!(all[0].workbook().sheets()[0].cell_at(0, 0), Some(&Cell::Text("moved".into())));
     assert_eq!(all[1].workbook().sheets()[0].cell_at(9, 0), Some(&Cell::Text("moved".into())));
@@ -314,17 +315,17 @@ fn undo_takes_back_only_what_the_person_here_did() {
 }
 
 #[test]
-fn a_copied_area_is_pasted_with_its_formulas_moved_along() {
+fn a_copied_range_is_pasted_with_its_formulas_moved_along() {
     let mut document = people(1).remove(0);
     document.type_all(FIRST_SHEET, &[(at(0, 0), "1"), (at(0, 1), "=A1*$A$1"), (at(1, 0), "a\tb")]).unwrap();
-    document.restyle(FIRST_SHEET, area(0, 0, 0, 0), |style| style.bold = true).unwrap();
-    let copied = document.copy(FIRST_SHEET, area(0, 0, 1, 1)).unwrap();
-    document.paste(FIRST_SHEET, area(3, 2, 3, 2), &copied).unwrap();
-    assert_eq!(typed(&document, area(3, 2, 4, 3)), ["1", "=C4*$A$1", "a\tb", ""]);
+    document.restyle(FIRST_SHEET, range(0, 0, 0, 0), |style| style.bold = true).unwrap();
+    let copied = document.copy(FIRST_SHEET, range(0, 0, 1, 1)).unwrap();
+    document.paste(FIRST_SHEET, range(3, 2, 3, 2), &copied).unwrap();
+    assert_eq!(typed(&document, range(3, 2, 4, 3)), ["1", "=C4*$A$1", "a\tb", ""]);
     let sheet = &document.workbook().sheets()[0];
     assert!(sheet.style(sheet.key_at(3, 2).unwrap()).unwrap().bold);
-    document.paste_text(FIRST_SHEET, area(10, 0, 10, 0), "x\t2\r\n\t=A1\n").unwrap();
-    assert_eq!(typed(&document, area(10, 0, 11, 1)), ["x", "2", "", "=A1"]);
+    document.paste_text(FIRST_SHEET, range(10, 0, 10, 0), "x\t2\r\n\t=A1\n").unwrap();
+    assert_eq!(typed(&document, range(10, 0, 11, 1)), ["x", "2", "", "=A1"]);
 }
 
 #[test]

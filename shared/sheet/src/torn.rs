@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use shared::limits::{NEW_ORDER_TRANSACTIONS_MAX, TORN_NAMED_MAX};
 
-use super::{Axis, Cell, Change, Line, Lines, Position, SheetId, Workbook};
+use super::{Axis, Cell, Change, Dimension, DimensionKey, Position, SheetId, Workbook};
 use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
@@ -131,19 +131,19 @@ impl NewOrder {
 struct Home<'a> {
     sheet: &'a str,
     /// Its row and its column.
-    lines: [Line; 2],
+    lines: [DimensionKey; 2],
 }
 
 /// Positions among the lines that are shown both before and after a new order. Lines that were inserted or
 /// deleted together with it do not change them.
 struct Ranks<'a> {
-    lines: &'a Lines,
+    lines: &'a Dimension,
     /// The lines that do not count, in order: their positions, and the ranks of the lines that follow.
     skipped: Vec<(usize, usize)>,
 }
 
 impl<'a> Ranks<'a> {
-    fn new(lines: &'a Lines, other: &Lines, placed: &BTreeSet<Line>) -> Ranks<'a> {
+    fn new(lines: &'a Dimension, other: &Dimension, placed: &BTreeSet<DimensionKey>) -> Ranks<'a> {
         let missing = placed.iter().copied().filter(|line| other.position(*line).is_none());
         let skipped: BTreeSet<usize> =
             missing.chain(other.deleted()).filter_map(|line| lines.position(line)).collect();
@@ -155,12 +155,12 @@ impl<'a> Ranks<'a> {
         position - self.skipped.partition_point(|(at, _)| *at < position)
     }
 
-    fn of(&self, line: Line) -> Option<usize> {
+    fn of(&self, line: DimensionKey) -> Option<usize> {
         let position = self.lines.position(line)?;
         Some(self.before(position)).filter(|rank| *rank < self.before(position + 1))
     }
 
-    fn at(&self, rank: usize) -> Option<Line> {
+    fn at(&self, rank: usize) -> Option<DimensionKey> {
         self.lines.at(rank + self.skipped.partition_point(|(_, next)| *next <= rank))
     }
 
@@ -178,7 +178,7 @@ struct Move<'a> {
     before: Ranks<'a>,
     now: Ranks<'a>,
     /// The lines with new entries.
-    placed: BTreeSet<Line>,
+    placed: BTreeSet<DimensionKey>,
     /// Old ranks of the lines that another line follows now.
     gaps: BTreeSet<usize>,
     /// Lines that were left behind between moved ones: the first and last of each run. The keys are their old
@@ -191,11 +191,11 @@ impl<'a> Move<'a> {
     fn find(
         sheet: &'a str,
         axis: Axis,
-        before: &'a Lines,
-        now: &'a Lines,
+        before: &'a Dimension,
+        now: &'a Dimension,
         ids: &[Arc<str>],
     ) -> Option<Move<'a>> {
-        let placed: BTreeSet<Line> = ids.iter().filter_map(|id| now.line(id)).collect();
+        let placed: BTreeSet<DimensionKey> = ids.iter().filter_map(|id| now.line(id)).collect();
         let (before, now) = (Ranks::new(before, now, &placed), Ranks::new(now, before, &placed));
         // Only these and their neighbours are looked at. A million lines may lie between two of them.
         let mut ranks: Vec<usize> = placed.iter().filter_map(|line| before.of(*line)).collect();
@@ -242,7 +242,7 @@ impl<'a> Move<'a> {
     }
 
     /// Returns the number of ranks by which a line was moved. `None` if it has its old entry.
-    fn distance(&self, line: Line) -> Option<isize> {
+    fn distance(&self, line: DimensionKey) -> Option<isize> {
         let (from, to) = (self.before.of(line)?, self.now.of(line)?);
         self.placed.contains(&line).then(|| to as isize - from as isize)
     }
@@ -252,7 +252,7 @@ impl<'a> Move<'a> {
 mod tests {
     use super::*;
     use crate::genesis::FIRST_SHEET;
-    use crate::tests::{area, at, people, typed, warnings};
+    use crate::tests::{at, people, range, typed, warnings};
     use crate::{Edit, SheetDocument};
 
     /// Returns two people with five amounts below a title, and these formulas in column B.
@@ -266,7 +266,7 @@ mod tests {
     }
 
     fn sort(person: &mut SheetDocument) -> Edit {
-        person.arrange_rows(FIRST_SHEET, area(1, 0, 5, 1), &[2, 4, 1, 5, 3]).unwrap()
+        person.sort_rows(FIRST_SHEET, range(1, 0, 5, 1), &[2, 4, 1, 5, 3]).unwrap()
     }
 
     fn torn(names: &str) -> [Change; 1] {
@@ -280,7 +280,7 @@ mod tests {
         ben.type_all(FIRST_SHEET, &cells).unwrap();
         ben.name_formula("amounts", "=Sheet1!A2:A6").unwrap();
         assert_eq!(warnings(&sort(&mut ana), &mut ben), torn("B9, amounts"));
-        assert_eq!(typed(&ben, area(7, 1, 8, 1)), ["=SUM(A2:A6)", "=SUM(A4:A5)"]);
+        assert_eq!(typed(&ben, range(7, 1, 8, 1)), ["=SUM(A2:A6)", "=SUM(A4:A5)"]);
     }
 
     #[test]
@@ -290,24 +290,30 @@ mod tests {
         let cells: Vec<_> = (0..9).map(|row| (at(row, 0), "=SUM(Sheet1!A2:A6)")).collect();
         ben.type_all(&other, &cells).unwrap();
         sort(&mut ana);
-        ana.insert_lines(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
+        ana.insert_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
         assert_eq!(catch_up(&ana, &mut ben).as_slice(), torn("Totals!A1, Totals!A2, Totals!A3, …"));
     }
 
     #[test]
     fn who_inserts_a_row_while_another_sorts_is_told_that_the_sum_lacks_it() {
         let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A6)")]);
-        ben.insert_lines(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
+        ben.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
         ben.type_into(FIRST_SHEET, at(3, 0), "7").unwrap();
         assert_eq!(warnings(&sort(&mut ana), &mut ben), torn("B9"));
-        assert_eq!([typed(&ben, area(1, 0, 1, 0)), typed(&ben, area(8, 1, 8, 1))], [["7"], ["=SUM(A3:A7)"]]);
+        assert_eq!(
+            [typed(&ben, range(1, 0, 1, 0)), typed(&ben, range(8, 1, 8, 1))],
+            [["7"], ["=SUM(A3:A7)"]]
+        );
     }
 
     #[test]
     fn who_writes_a_sum_while_another_moves_its_last_column_is_told() {
         let [mut ana, mut ben] = with_amounts(&[]);
         ben.type_all(FIRST_SHEET, &[(at(7, 0), "=SUM(B1:D1)"), (at(8, 0), "=SUM(B1:E1)")]).unwrap();
-        assert_eq!(warnings(&ana.move_lines(FIRST_SHEET, Axis::Col, 3, 1, 8).unwrap(), &mut ben), torn("A8"));
+        assert_eq!(
+            warnings(&ana.move_dimension(FIRST_SHEET, Axis::Col, 3, 1, 8).unwrap(), &mut ben),
+            torn("A8")
+        );
     }
 
     #[test]
@@ -316,7 +322,7 @@ mod tests {
         let [mut ana, mut ben] = with_amounts(&[&totals[..], &[(7, "=SUM(A2:A6)+SUM(A3:A5)")]].concat());
         assert_eq!(warnings(&sort(&mut ana), &mut ben), []);
         assert_eq!(warnings(&ana.undo().unwrap(), &mut ben), []);
-        assert_eq!(warnings(&ana.move_lines(FIRST_SHEET, Axis::Row, 3, 1, 9).unwrap(), &mut ben), []);
+        assert_eq!(warnings(&ana.move_dimension(FIRST_SHEET, Axis::Row, 3, 1, 9).unwrap(), &mut ben), []);
     }
 
     /// Passes on everything that the other person lacks, as after a pause. Returns the warning.
@@ -328,11 +334,11 @@ mod tests {
     #[test]
     fn rows_that_were_inserted_or_deleted_beside_a_sort_are_not_taken_for_moved() {
         let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A6)"), (152, "=SUM(A2:A151)")]);
-        ana.insert_lines(FIRST_SHEET, Axis::Row, 150, 1).unwrap();
+        ana.insert_dimension(FIRST_SHEET, Axis::Row, 150, 1).unwrap();
         assert_eq!(catch_up(&ana, &mut ben), None);
-        ana.insert_lines(FIRST_SHEET, Axis::Row, 3, 2).unwrap();
-        ana.delete_lines(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
-        ana.arrange_rows(FIRST_SHEET, area(1, 0, 6, 1), &[1, 5, 4, 3, 2, 6]).unwrap();
+        ana.insert_dimension(FIRST_SHEET, Axis::Row, 3, 2).unwrap();
+        ana.delete_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
+        ana.sort_rows(FIRST_SHEET, range(1, 0, 6, 1), &[1, 5, 4, 3, 2, 6]).unwrap();
         assert_eq!(catch_up(&ana, &mut ben), None);
     }
 
@@ -351,7 +357,7 @@ mod tests {
     fn a_long_sort_that_arrives_in_pieces_is_not_taken_for_two() {
         let [mut ana, mut ben] = with_amounts(&[(300, "=SUM(A2:A300)")]);
         let order: Vec<usize> = (0..299).map(|row| 1 + (row * 7 + 3) % 299).collect();
-        let sorted = ana.arrange_rows(FIRST_SHEET, area(1, 0, 299, 1), &order).unwrap();
+        let sorted = ana.sort_rows(FIRST_SHEET, range(1, 0, 299, 1), &order).unwrap();
         assert_eq!(warnings(&sorted, &mut ben), []);
     }
 }

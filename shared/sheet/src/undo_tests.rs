@@ -2,9 +2,9 @@
 
 use shared::limits::UNDO_STEPS_MAX;
 
-use super::action::LineRange;
+use super::action::DimensionRange;
 use super::genesis::FIRST_SHEET;
-use super::tests::{area, at, people, seen, sync_all, typed};
+use super::tests::{at, people, range, seen, sync_all, typed};
 use super::*;
 
 /// Of two writes at the same time, that of Ana remains: she has the higher client id.
@@ -25,12 +25,12 @@ fn undo(all: &mut [SheetDocument]) -> bool {
 }
 
 fn column(all: &[SheetDocument]) -> String {
-    typed(&all[BEN], area(0, 0, 3, 0)).join(",")
+    typed(&all[BEN], range(0, 0, 3, 0)).join(",")
 }
 
 fn with_column(text: &str) -> Vec<SheetDocument> {
     let mut all = people(2);
-    all[ANA].paste_text(FIRST_SHEET, Area::cell(at(0, 0)), text).unwrap();
+    all[ANA].paste_text(FIRST_SHEET, CellRange::cell(at(0, 0)), text).unwrap();
     sync_all(&mut all);
     all
 }
@@ -85,7 +85,7 @@ fn a_paste_is_undone_and_redone_around_a_cell_of_another() {
 #[test]
 fn a_new_row_stays_if_another_has_written_into_it() {
     let mut all = with_column("a\nb");
-    act(&mut all, ANA, Action::Insert(LineRange { axis: Axis::Row, at: 1, count: 2 }));
+    act(&mut all, ANA, Action::Insert(DimensionRange { axis: Axis::Row, at: 1, count: 2 }));
     act(&mut all, BEN, Action::Type(at(2, 0), "Ben".into()));
     assert!(undo(&mut all));
     assert_eq!(column(&all), "a,Ben,b,");
@@ -107,7 +107,7 @@ fn a_new_sheet_stays_if_another_has_written_into_it() {
 
 #[test]
 fn a_sort_stays_if_another_has_sorted_again_or_changed_a_cell_beside_it() {
-    let sort = |order: [usize; 4]| Action::Arrange(area(0, 0, 3, 0), order.to_vec());
+    let sort = |order: [usize; 4]| Action::Sort(range(0, 0, 3, 0), order.to_vec());
     let beside = Action::Type(at(0, 2), "Ben".into());
     for (table, other) in [("d\nc\nb\na", sort([1, 0, 2, 3])), ("d\t\tx\nc\nb\na\t\ty", beside)] {
         let mut all = with_column(table);
@@ -122,12 +122,12 @@ fn a_sort_stays_if_another_has_sorted_again_or_changed_a_cell_beside_it() {
 #[test]
 fn a_sort_stays_if_another_has_sorted_rows_around_it_or_the_same_ones_at_once() {
     let mut all = with_column("a\nc\nb\ne\nd");
-    act(&mut all, ANA, Action::Arrange(area(1, 0, 2, 0), vec![2, 1]));
-    act(&mut all, BEN, Action::Arrange(area(0, 0, 4, 0), vec![0, 1, 2, 4, 3]));
+    act(&mut all, ANA, Action::Sort(range(1, 0, 2, 0), vec![2, 1]));
+    act(&mut all, BEN, Action::Sort(range(0, 0, 4, 0), vec![0, 1, 2, 4, 3]));
     assert!(undo(&mut all));
     assert_eq!(column(&all), "a,b,c,d");
-    all[BEN].arrange_rows(FIRST_SHEET, area(0, 0, 3, 0), &[3, 2, 1, 0]).unwrap();
-    act(&mut all, ANA, Action::Arrange(area(0, 0, 3, 0), vec![1, 0, 3, 2]));
+    all[BEN].sort_rows(FIRST_SHEET, range(0, 0, 3, 0), &[3, 2, 1, 0]).unwrap();
+    act(&mut all, ANA, Action::Sort(range(0, 0, 3, 0), vec![1, 0, 3, 2]));
     assert!(undo(&mut all));
     assert_eq!(column(&all), "d,c,b,a");
 }
@@ -135,8 +135,8 @@ fn a_sort_stays_if_another_has_sorted_rows_around_it_or_the_same_ones_at_once() 
 #[test]
 fn a_moved_cell_stays_if_another_has_filled_its_old_place() {
     let mut all = with_column("100");
-    let cut = all[ANA].cut(FIRST_SHEET, area(0, 0, 0, 0)).unwrap();
-    all[ANA].paste(FIRST_SHEET, area(2, 0, 2, 0), &cut).unwrap();
+    let cut = all[ANA].cut(FIRST_SHEET, range(0, 0, 0, 0)).unwrap();
+    all[ANA].paste(FIRST_SHEET, range(2, 0, 2, 0), &cut).unwrap();
     sync_all(&mut all);
     act(&mut all, BEN, Action::Type(at(0, 0), "5".into()));
     assert!(undo(&mut all));

@@ -1,24 +1,25 @@
 //! The data of a sheet document: sheets, lines, cells, styles. It can be read without the merge engine.
 
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use shared::limits::SHEET_RULES_MAX;
 
-use super::area::{Area, Position};
 use super::cell::Cell;
 use super::cell_map::{CellKey, CellMap};
-use super::choices::Choices;
+use super::dimension::{Axis, Dimension, DimensionKey};
 use super::edit::TakenFormats;
 use super::entry::InputContext;
 use super::filter::OwnFilter;
-use super::lines::{Axis, Line, Lines};
 use super::locale::Locale;
 use super::merged::Merges;
 use super::notes::Note;
 use super::parsed_styles::ParsedStyles;
+use super::range::{CellRange, Position};
 use super::rules::{Kept, RepeatedValues, StoredRule, Test};
 use super::style::Style;
+use super::validation::DataValidation;
 use crate::formula;
 
 /// Id of a sheet. It never changes.
@@ -32,7 +33,7 @@ pub struct Workbook {
     /// Names for formulas, sorted by name, with formulas in stored form.
     pub(super) names: BTreeMap<String, String>,
     /// Lists from which people choose the content of cells, by their ids.
-    pub(super) choices: BTreeMap<String, Choices>,
+    pub(super) choices: BTreeMap<String, DataValidation>,
     /// Input context of this window. It is not part of the document.
     input_context: InputContext,
 }
@@ -47,18 +48,18 @@ pub struct Sheet {
     pub(super) order: f64,
     /// Formats of numbers and dates for the person who types.
     locale: Locale,
-    pub(super) rows: Lines,
-    pub(super) cols: Lines,
+    pub(super) rows: Dimension,
+    pub(super) cols: Dimension,
     pub(super) cells: CellMap<Cell>,
     pub(super) styles: CellMap<Arc<Style>>,
     pub(super) parsed_styles: ParsedStyles,
-    pub(super) row_styles: BTreeMap<Line, Style>,
-    pub(super) col_styles: BTreeMap<Line, Style>,
+    pub(super) row_styles: BTreeMap<DimensionKey, Style>,
+    pub(super) col_styles: BTreeMap<DimensionKey, Style>,
     /// Style of the whole sheet.
     pub(super) whole_style: Option<Style>,
-    /// Two corners of each merged area, by the id of the merge.
+    /// Two corners of each merged range, by the id of the merge.
     pub(super) merges: BTreeMap<String, (CellKey, CellKey)>,
-    /// All merged areas at their current positions.
+    /// All merged ranges at their current positions.
     placed_merges: Merges,
     /// Those that are shown: they hide nothing.
     merged: Merges,
@@ -100,6 +101,30 @@ impl Workbook {
     /// Returns the names for formulas, with formulas in stored form.
     pub fn stored_names(&self) -> impl Iterator<Item = (&str, &str)> {
         self.names.iter().map(|(name, formula)| (&name[..], &formula[..]))
+    }
+
+    /// Returns the layout: a copy that has only the names of the sheets, and their rows and columns. It tells
+    /// which cells the addresses in a formula meant at this moment.
+    pub fn layout(&self) -> Workbook {
+        let bare = |sheet: &Sheet| Sheet {
+            name: sheet.name.clone(),
+            rows: sheet.rows.clone(),
+            cols: sheet.cols.clone(),
+            ..Sheet::new(sheet.id.clone())
+        };
+        Workbook { sheets: self.sheets.iter().map(bare).collect(), ..Workbook::default() }
+    }
+
+    /// Returns a hash of the [layout](Workbook::layout), which is the same in every replica. It has 53 bits,
+    /// so that JavaScript can hold it.
+    pub fn layout_id(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        for sheet in &self.sheets {
+            (&sheet.id, &sheet.name).hash(&mut hasher);
+            sheet.rows.hash_order(&mut hasher);
+            sheet.cols.hash_order(&mut hasher);
+        }
+        hasher.finish() >> 11
     }
 
     /// Returns the input context of this window.
@@ -159,8 +184,8 @@ impl Sheet {
             name: String::new(),
             order: 0.0,
             locale: Locale::default(),
-            rows: Lines::new(Axis::Row),
-            cols: Lines::new(Axis::Col),
+            rows: Dimension::new(Axis::Row),
+            cols: Dimension::new(Axis::Col),
             cells: CellMap::default(),
             styles: CellMap::default(),
             parsed_styles: ParsedStyles::default(),
@@ -196,17 +221,17 @@ impl Sheet {
     }
 
     /// Its rows.
-    pub fn rows(&self) -> &Lines {
+    pub fn rows(&self) -> &Dimension {
         &self.rows
     }
 
     /// Its columns.
-    pub fn cols(&self) -> &Lines {
+    pub fn cols(&self) -> &Dimension {
         &self.cols
     }
 
     /// Returns its rows or its columns.
-    pub fn lines(&self, axis: Axis) -> &Lines {
+    pub fn lines(&self, axis: Axis) -> &Dimension {
         match axis {
             Axis::Row => &self.rows,
             Axis::Col => &self.cols,
@@ -254,30 +279,30 @@ impl Sheet {
         self.style(cell)?.number_format.as_deref()
     }
 
-    /// Returns the merged areas. Areas that no longer have several cells are left out.
-    pub fn merges(&self) -> impl Iterator<Item = Area> {
+    /// Returns the merged ranges. Ranges that no longer have several cells are left out.
+    pub fn merges(&self) -> impl Iterator<Item = CellRange> {
         self.merged.iter()
     }
 
-    /// Returns the merged areas at their current positions. An area is left out while another cell than its
+    /// Returns the merged ranges at their current positions. A range is left out while another cell than its
     /// first one has content. This happens if somebody sorts rows or fills cells while another person merges
     /// them.
     pub fn merged(&self) -> &Merges {
         &self.merged
     }
 
-    /// Finds the current positions of merged areas, after merges or lines have changed.
+    /// Finds the current positions of merged ranges, after merges or lines have changed.
     pub(super) fn place_merges(&mut self) {
-        self.placed_merges = Merges::new(self.merges.values().filter_map(|corners| self.area_of(*corners)));
+        self.placed_merges = Merges::new(self.merges.values().filter_map(|corners| self.range_of(*corners)));
         self.show_merges();
     }
 
-    /// Returns the merged areas, also those that are not shown.
+    /// Returns the merged ranges, also those that are not shown.
     pub(super) fn placed_merges(&self) -> &Merges {
         &self.placed_merges
     }
 
-    /// Returns true if merged areas have some of these cells. `None` stands for any cells.
+    /// Returns true if merged ranges have some of these cells. `None` stands for any cells.
     pub(super) fn cover_any(&self, cells: Option<&[CellKey]>) -> bool {
         let is_covered = |key: &CellKey| {
             let at = self.position(*key).map(|(row, col)| Position { row, col });
@@ -286,13 +311,13 @@ impl Sheet {
         !self.placed_merges.is_empty() && cells.is_none_or(|cells| cells.iter().any(is_covered))
     }
 
-    /// Finds the merged areas that hide nothing, after cells have changed. Returns true if they are others
+    /// Finds the merged ranges that hide nothing, after cells have changed. Returns true if they are others
     /// than before.
     pub(super) fn show_merges(&mut self) -> bool {
         let merges = &self.placed_merges;
-        let size = merges.iter().map(|area| area.cells()).fold(0, usize::saturating_add);
+        let size = merges.iter().map(|range| range.cells()).fold(0, usize::saturating_add);
         let mut filled: Vec<Position> = if size <= self.cells.len() {
-            let inside = merges.iter().flat_map(Area::positions);
+            let inside = merges.iter().flat_map(CellRange::positions);
             inside.filter(|at| self.cell_at(at.row, at.col).is_some()).collect()
         } else {
             let places = self.cells.keys().filter_map(|key| self.position(key));
@@ -330,12 +355,12 @@ impl Sheet {
         }
     }
 
-    /// Finds the current areas of the rules, after rules or lines have changed.
+    /// Finds the current ranges of the rules, after rules or lines have changed.
     pub(super) fn place_rules(&mut self) {
         let mut rules: Vec<(f64, StoredRule)> = Vec::new();
         for (id, kept) in &self.kept_rules {
-            if let Some(area) = self.area_of(kept.corners) {
-                rules.push((kept.order, StoredRule { id: id.clone(), area, rule: kept.rule.clone() }));
+            if let Some(range) = self.range_of(kept.corners) {
+                rules.push((kept.order, StoredRule { id: id.clone(), range, rule: kept.rule.clone() }));
             }
         }
         // Rules with the same order are sorted by their ids already.
@@ -344,11 +369,11 @@ impl Sheet {
         self.forget_found(None);
     }
 
-    /// Returns the area between two corners. Deleted rows and columns do not count.
-    pub(super) fn area_of(&self, (one, other): (CellKey, CellKey)) -> Option<Area> {
+    /// Returns the range between two corners. Deleted rows and columns do not count.
+    pub(super) fn range_of(&self, (one, other): (CellKey, CellKey)) -> Option<CellRange> {
         let (first_row, last_row) = self.rows.span(one.row, other.row)?;
         let (first_col, last_col) = self.cols.span(one.col, other.col)?;
-        Some(Area { first_row, first_col, last_row, last_col })
+        Some(CellRange { first_row, first_col, last_row, last_col })
     }
 
     /// Returns the numbers of rows and columns up to the last shown cell with content.
@@ -364,7 +389,7 @@ impl Sheet {
         let ends = [beside, self.used(), self.styles.reach(&self.rows, &self.cols)];
         let (rows, cols) =
             ends.into_iter().fold((0, 0), |(rows, cols), (row, col)| (rows.max(row), cols.max(col)));
-        let end = |lines: &Lines, styles: &BTreeMap<Line, Style>| {
+        let end = |lines: &Dimension, styles: &BTreeMap<DimensionKey, Style>| {
             let styled = styles.keys().filter_map(|line| lines.position(*line)).max();
             let said = lines.with_attributes().last().map(|(position, _)| *position);
             let grouped = lines.groups().iter().map(|group| group.last).max();

@@ -14,6 +14,10 @@ const SCAN_COUNT: i64 = 1_000;
 
 impl Client {
     /// Sends a command to every primary at the same time. The replies have the order of the slot map.
+    ///
+    /// # Errors
+    ///
+    /// Each primary can fail on its own, as in [`Client::call`].
     pub async fn each_primary(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
         let map = self.slot_map();
         let calls = map.shards().iter().map(|shard| async {
@@ -23,6 +27,11 @@ impl Client {
     }
 
     /// Number of keys in the cluster.
+    ///
+    /// # Errors
+    ///
+    /// A primary fails as in [`Client::call`], or its reply is not a count
+    /// ([`ClientError::UnexpectedReply`]).
     pub async fn dbsize(&self) -> Result<u64, ClientError> {
         let mut keys = 0;
         for (_, answer) in self.each_primary(&Command::new("DBSIZE")).await {
@@ -53,6 +62,11 @@ pub struct Scan {
 
 impl Scan {
     /// The next page, which may be empty; `None` at the end.
+    ///
+    /// # Errors
+    ///
+    /// The node fails as in [`Client::call`], or its reply is not a page ([`ClientError::UnexpectedReply`]).
+    /// The next call asks for the same page again.
     pub async fn next_page(&mut self) -> Result<Option<Vec<Bytes>>, ClientError> {
         let Some(node) = self.nodes.last() else { return Ok(None) };
         let command = Command::new("SCAN")
@@ -77,6 +91,10 @@ impl Scan {
     }
 
     /// All remaining keys in one list.
+    ///
+    /// # Errors
+    ///
+    /// The first error of [`Self::next_page`].
     pub async fn all(mut self) -> Result<Vec<Bytes>, ClientError> {
         let mut keys = Vec::new();
         while let Some(page) = self.next_page().await? {

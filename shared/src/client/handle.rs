@@ -57,12 +57,21 @@ impl Client {
 
     /// Connects like [`Client::connect`], to the address `redis://[USER:PASSWORD@]HOST:PORT,…` or
     /// `rediss://…`, and with default settings.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Url`] if the address is malformed, and the errors of [`Client::connect`].
     pub async fn connect_url(url: &str) -> Result<Client, ClientError> {
         Client::connect(url.parse::<ClientConfig>()?).await
     }
 
-    /// Executes a command on the owner of its key. A command without a key goes to any primary. An error
-    /// reply of the server is an `Err`.
+    /// Executes a command on the owner of its key. A command without a key goes to any primary.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if the login is refused,
+    /// [`ClientError::Deadline`] if no node executes the command in time. [`ClientError::Unknown`] if the
+    /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
         let lane = if command.blocking_time().is_zero() { Lane::Calls } else { Lane::Blocking };
         let delivered = self.core.deliver(&Payload::command(&command), &FixedLane(lane)).await?;
@@ -70,8 +79,12 @@ impl Client {
     }
 
     /// Executes commands as one transaction (`MULTI` … `EXEC`) on the owner of `key`, in one round trip.
-    /// Returns their replies in order. If a command fails during the execution, its reply is an error. If the
-    /// server refuses to queue a command, it discards the whole transaction ([`ClientError::Discarded`]).
+    /// Returns their replies in order. If a command fails during the execution, its reply is an error.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Discarded`] if the server refuses to queue a command, [`ClientError::CrossSlot`] if a
+    /// command does not belong to the slot of `key`. Otherwise as for [`Client::call`].
     pub async fn transaction(
         &self,
         key: impl AsRef<[u8]>,
@@ -91,16 +104,31 @@ impl Client {
 
     /// Subscribes to a sharded channel, on the owner of its slot. Returns when the server has confirmed it.
     /// Every message published from then on arrives.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
     pub async fn subscribe_sharded(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(Kind::Sharded, channel.as_ref()).await
     }
 
     /// Subscribes to a normal channel, which reaches the whole cluster, on any node.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
     pub async fn subscribe(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(Kind::Plain, channel.as_ref()).await
     }
 
     /// Subscribes to all normal channels whose names match a glob pattern, on any node.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
     pub async fn psubscribe(&self, pattern: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
         self.hub.subscribe(Kind::Pattern, pattern.as_ref()).await
     }
@@ -111,6 +139,10 @@ impl Client {
     }
 
     /// Updates the slot map now.
+    ///
+    /// # Errors
+    ///
+    /// The error of the last node that was asked, if no node returns a slot map.
     pub async fn refresh(&self) -> Result<(), ClientError> {
         topology::refresh(&self.core).await
     }

@@ -37,6 +37,15 @@ pub const FILTER_CHOICES_MAX: usize = 1_000;
 /// Most rows that the filters of one person in a browser leave out. The service keeps them for each browser.
 pub const VIEWER_FILTERED_ROWS_MAX: usize = 100_000;
 
+/// Most columns that one command fits to their texts.
+pub const FITTED_COLS_MAX: usize = 50;
+
+/// Most cells of a column that are measured to fit it: those with the longest texts.
+pub const FITTED_CELLS_MAX: usize = 50;
+
+/// Most layouts of a sheet that the service keeps for the formulas that people in browsers are typing.
+pub const SHEET_LAYOUTS_MAX: usize = 32;
+
 /// Most columns by which rows are sorted at once.
 pub const SORT_KEYS_MAX: usize = 16;
 
@@ -60,7 +69,7 @@ pub const RULE_BYTES_MAX: usize = 2_048;
 /// Most cells of a sheet in which formulas take number formats from other cells while they are shown.
 pub const SHEET_TAKEN_FORMATS_MAX: usize = 20_000;
 
-/// Most merged areas of a sheet. Others are shown as single cells.
+/// Most merged ranges of a sheet. Others are shown as single cells.
 pub const SHEET_MERGES_MAX: usize = 10_000;
 
 /// Most cells that are merged into one. Each of them gets a style when the merged cell is formatted.
@@ -226,7 +235,7 @@ pub const FILE_COMPARISON_SECONDS_MAX: u64 = 5;
 /// Most formulas that get a note because they have another value than in their file.
 pub const FILE_NOTED_FORMULAS_MAX: usize = 100;
 
-/// Most merged areas in one sheet of a file.
+/// Most merged ranges in one sheet of a file.
 pub const FILE_MERGES_MAX: usize = 10_000;
 
 /// Most levels of XML in a chart, a note or a rule of a file.

@@ -107,6 +107,10 @@ impl Awareness {
     /// local client, if there is one. A peer cannot change its state: the local client raises its clock
     /// instead. If it is in `updated`, send its state again. (In y-protocols, a peer cannot remove the state,
     /// but can replace it.)
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`decode`]. Nothing is applied then.
     pub fn apply(
         &mut self,
         update: &[u8],
@@ -253,6 +257,11 @@ impl Awareness {
 }
 
 /// Decodes an awareness update without applying it.
+///
+/// # Errors
+///
+/// [`BadAwareness`] if the update is malformed, has bytes after its end, or names more than
+/// [`AWARENESS_CLIENTS_MAX`] clients.
 pub fn decode(update: &[u8]) -> Result<Vec<Report<'_>>, BadAwareness> {
     let mut reader = Reader::new(update);
     let count = reader.count(3)?;

@@ -43,6 +43,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads one byte.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if no byte is left.
     #[inline]
     pub fn byte(&mut self) -> Result<u8, BadEncoding> {
         let byte = *self.bytes.get(self.at).ok_or(BadEncoding::End)?;
@@ -51,6 +55,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an unsigned number, at most [`NUMBER_MAX`].
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if the bytes end within the number, [`BadEncoding::Number`] if it is too large.
     #[inline]
     pub fn number(&mut self) -> Result<u64, BadEncoding> {
         let first = self.byte()?;
@@ -61,13 +69,21 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads an unsigned number of at most 32 bits.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if the bytes end within the number, [`BadEncoding::Number`] if it is too large.
     #[inline]
     pub fn number_u32(&mut self) -> Result<u32, BadEncoding> {
         u32::try_from(self.number()?).map_err(|_| BadEncoding::Number)
     }
 
-    /// Reads the number of values that follow. Each has at least `size` bytes. Returns an error if the
-    /// remaining bytes cannot hold them.
+    /// Reads the number of values that follow. Each has at least `size` bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if the remaining bytes cannot hold them, [`BadEncoding::Number`] if the count is
+    /// too large.
     #[inline]
     pub fn count(&mut self, size: usize) -> Result<usize, BadEncoding> {
         let count = usize::try_from(self.number()?).map_err(|_| BadEncoding::Number)?;
@@ -75,6 +91,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads `len` bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if fewer bytes are left.
     #[inline]
     pub fn take(&mut self, len: usize) -> Result<&'a [u8], BadEncoding> {
         let rest = self.bytes.get(self.at..).ok_or(BadEncoding::End)?;
@@ -84,6 +104,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a byte string, which begins with its length.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if the bytes end too early, [`BadEncoding::Number`] if the length is too large.
     #[inline]
     pub fn byte_string(&mut self) -> Result<&'a [u8], BadEncoding> {
         let len = self.count(1)?;
@@ -91,6 +115,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a text, which begins with its length in bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::Utf8`] if the text is not valid UTF-8, and the errors of [`Self::byte_string`].
     #[inline]
     pub fn text(&mut self) -> Result<&'a str, BadEncoding> {
         std::str::from_utf8(self.byte_string()?).map_err(|_| BadEncoding::Utf8)

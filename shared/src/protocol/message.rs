@@ -70,6 +70,11 @@ pub enum BadMessage {
 
 impl<'a> Message<'a> {
     /// Decodes one message from a document's channel. It must fill the whole slice.
+    ///
+    /// # Errors
+    ///
+    /// [`BadMessage::TooLong`] if it has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
+    /// [`Self::decode_long`].
     pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, BadMessage> {
         if frame.len() > MESSAGE_BYTES_MAX {
             return Err(BadMessage::TooLong);
@@ -78,6 +83,11 @@ impl<'a> Message<'a> {
     }
 
     /// Decodes one message of any length.
+    ///
+    /// # Errors
+    ///
+    /// [`BadMessage::Kind`] for an unknown kind, [`BadMessage::Encoding`] if the message is malformed,
+    /// [`BadMessage::Trailing`] if bytes follow it.
     pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, BadMessage> {
         let mut reader = Reader::new(frame);
         let message = match reader.number()? {

@@ -74,6 +74,10 @@ impl StateVector {
     }
 
     /// Decodes Yjs v1 bytes. If a client is there twice, its highest clock counts.
+    ///
+    /// # Errors
+    ///
+    /// [`BadEncoding::End`] if the bytes end too early, [`BadEncoding::Number`] if a number is too large.
     pub fn decode(bytes: &[u8]) -> Result<StateVector, BadEncoding> {
         let mut reader = Reader::new(bytes);
         let mut vector = StateVector::new();

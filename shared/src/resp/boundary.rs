@@ -37,6 +37,10 @@ impl Boundary {
     /// Continues the search. The buffer must hold everything from the last call, and the bytes that arrived
     /// since. After [`Found::End`] the caller removes this reply from the buffer, and the next call begins
     /// with the next reply.
+    ///
+    /// # Errors
+    ///
+    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply.
     pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<Found, ProtocolError> {
         while let Some(due) = self.due.last_mut() {
             let (next, inside) = match element(buf, self.at, protocol)? {

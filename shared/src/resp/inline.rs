@@ -9,6 +9,10 @@ use super::error::ProtocolError;
 
 /// Splits a line into words. Appends the words to `scratch`, with escapes resolved, and their positions there
 /// to `args`. Clears both first. An empty line has no words.
+///
+/// # Errors
+///
+/// [`ProtocolError::UnbalancedQuotes`] if a quote is not closed, or a closing quote does not end its word.
 pub fn split(line: &[u8], scratch: &mut Vec<u8>, args: &mut Vec<Range<usize>>) -> Result<(), ProtocolError> {
     scratch.clear();
     args.clear();

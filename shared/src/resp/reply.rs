@@ -40,14 +40,22 @@ impl ReplyDecoder {
         self.protocol = protocol;
     }
 
-    /// Takes the first reply from the buffer. Returns `None` if it is incomplete. After an error the
-    /// connection cannot be used any more.
+    /// Takes the first reply from the buffer. Returns `None` if it is incomplete.
+    ///
+    /// # Errors
+    ///
+    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply. The connection cannot be
+    /// used after that.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<Value>, ProtocolError> {
         self.find(buf)?.map(|end| self.take(buf, end)).transpose()
     }
 
     /// The length of the first reply in the buffer. Returns `None` if it is incomplete. The next call begins
     /// with the next reply, so the caller removes this one first.
+    ///
+    /// # Errors
+    ///
+    /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply.
     #[inline]
     pub fn find(&mut self, buf: &[u8]) -> Result<Option<usize>, ProtocolError> {
         if buf.len() < self.needed {
@@ -62,6 +70,10 @@ impl ReplyDecoder {
     }
 
     /// Takes a reply of this length from the buffer.
+    ///
+    /// # Errors
+    ///
+    /// [`ProtocolError`] if these bytes are not a complete, valid reply.
     pub fn take(&self, buf: &mut BytesMut, end: usize) -> Result<Value, ProtocolError> {
         if let Some(value) = short(&buf[..end]) {
             buf.advance(end);

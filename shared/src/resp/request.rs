@@ -86,11 +86,19 @@ impl Bounds {
 /// Decodes the request at the beginning of `buf`, with the bounds for an authenticated client.
 ///
 /// Clears `args` first. After [`Decoded::Request`] it holds the position of each argument in `buf`.
+///
+/// # Errors
+///
+/// [`ProtocolError`] if the request is malformed, or exceeds a bound on its length or number of arguments.
 pub fn decode(buf: &[u8], args: &mut Vec<Range<usize>>) -> Result<Decoded, ProtocolError> {
     decode_within(&Bounds::AUTHENTICATED, buf, args)
 }
 
 /// Decodes like [`decode`], with these bounds.
+///
+/// # Errors
+///
+/// [`ProtocolError`] if the request is malformed, or exceeds a bound on its length or number of arguments.
 pub fn decode_within(
     bounds: &Bounds,
     buf: &[u8],

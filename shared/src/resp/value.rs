@@ -130,6 +130,10 @@ impl Value {
     }
 
     /// Converts an error reply into an `Err`, and any other value into an `Ok`.
+    ///
+    /// # Errors
+    ///
+    /// The [`ServerError`] of a [`Value::Error`].
     pub fn into_result(self) -> Result<Value, ServerError> {
         match self {
             Value::Error(error) => Err(error),

@@ -17,6 +17,10 @@ pub use std::os::unix::fs::FileExt;
 
 /// Makes the names in a folder durable, with an fsync of the folder. It covers names that were created,
 /// renamed or removed.
+///
+/// # Errors
+///
+/// The folder cannot be opened, or the fsync fails.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
@@ -54,6 +58,10 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 }
 
 /// Reserves space on the disk for these bytes of a file. The length of the file does not change.
+///
+/// # Errors
+///
+/// The disk is full or fails. A file system that cannot reserve space is not an error.
 pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
     match fallocate(file, FallocateFlags::KEEP_SIZE, bytes.start, bytes.end - bytes.start) {
         // Some file systems cannot reserve space. Then a later write reports a full disk.
@@ -64,6 +72,10 @@ pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
 
 /// Makes the system begin to write these bytes of a file to the disk, without waiting. A later fsync then has
 /// less left to do.
+///
+/// # Errors
+///
+/// The system refuses the hint for this file.
 pub fn begin_writeback(file: &File, bytes: Range<u64>) -> io::Result<()> {
     // This is the safe way to `sync_file_range`: Linux begins to write the dirty pages, and would then drop
     // the clean ones, but there are none.

@@ -44,11 +44,19 @@ enum Link {
 
 impl TcpStream {
     /// Connects to an address.
+    ///
+    /// # Errors
+    ///
+    /// The name cannot be resolved, or none of its addresses accepts the connection.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
         tcp::TcpStream::connect(to).await.map(|stream| TcpStream(Link::Plain(stream)))
     }
 
     /// Connects to a server, for small writes that are sent at once. With `tls`, the connection is encrypted.
+    ///
+    /// # Errors
+    ///
+    /// `AddrNotAvailable` if `port` is 0. Also if the connection or the TLS handshake fails.
     pub async fn connect_with(host: &str, port: u16, tls: Option<&ClientTls>) -> io::Result<TcpStream> {
         if port == 0 {
             // A node tells port 0 for connections that it does not accept.
@@ -64,11 +72,19 @@ impl TcpStream {
     }
 
     /// Encrypts the connection as a client of `host`, a name or an IP address.
+    ///
+    /// # Errors
+    ///
+    /// The connection is encrypted already, `host` is not a valid name, or the TLS session cannot be set up.
     pub fn with_client_tls(self, tls: &ClientTls, host: &str) -> io::Result<TcpStream> {
         self.encrypted(|stream| tls.connect(stream, host))
     }
 
     /// Encrypts the connection as a server.
+    ///
+    /// # Errors
+    ///
+    /// The connection is encrypted already, or the TLS session cannot be set up.
     pub fn with_server_tls(self, tls: &ServerTls) -> io::Result<TcpStream> {
         self.encrypted(|stream| tls.accept(stream))
     }
@@ -84,8 +100,11 @@ impl TcpStream {
     }
 
     /// Completes the TLS handshake; on a plain connection it returns at once. Without this call, the first
-    /// read or write does it. The error says why the other side is not believed, or that it does not believe
-    /// this one.
+    /// read or write does it.
+    ///
+    /// # Errors
+    ///
+    /// The connection breaks, or one side does not trust the other. The error says why.
     pub async fn handshake(&mut self) -> io::Result<()> {
         let Link::Encrypted(stream) = &mut self.0 else { return Ok(()) };
         let stream = stream.get_mut();
@@ -100,6 +119,10 @@ impl TcpStream {
 
     /// True if the other side of a plain connection begins with a TLS handshake. Waits for its first byte,
     /// which stays there to be read.
+    ///
+    /// # Errors
+    ///
+    /// The connection breaks before a byte arrives.
     pub async fn begins_with_tls(&self) -> io::Result<bool> {
         let Link::Plain(stream) = &self.0 else { return Ok(false) };
         let mut first = [0];
@@ -128,21 +151,37 @@ impl TcpStream {
     }
 
     /// Address of this end.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot report the address of the socket.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.with_socket(tcp::TcpStream::local_addr)
     }
 
     /// Address of the other end.
+    ///
+    /// # Errors
+    ///
+    /// The socket is no longer connected.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.with_socket(tcp::TcpStream::peer_addr)
     }
 
     /// Sends small writes at once.
+    ///
+    /// # Errors
+    ///
+    /// The system refuses the socket option.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         self.with_socket(|stream| stream.set_nodelay(nodelay))
     }
 
-    /// Reads the bytes that have arrived. Returns `WouldBlock` if there are none.
+    /// Reads the bytes that have arrived.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match &self.0 {
             Link::Plain(stream) => stream.try_read(buffer),
@@ -154,6 +193,10 @@ impl TcpStream {
     }
 
     /// Reads like [`TcpStream::try_read`], to the end of a buffer.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         match &self.0 {
             Link::Plain(stream) => stream.try_read_buf(buffer),
@@ -167,8 +210,12 @@ impl TcpStream {
         }
     }
 
-    /// Writes the bytes that the socket takes now, and returns their number. After `WouldBlock`, the next
-    /// write must begin with the same bytes.
+    /// Writes the bytes that the socket takes now, and returns their number.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if the socket takes nothing now; the next write must then begin with the same bytes. Any
+    /// other error means that the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         match &self.0 {
             Link::Plain(stream) => stream.try_write(bytes),
@@ -177,6 +224,10 @@ impl TcpStream {
     }
 
     /// Waits until the connection is ready for one of these operations.
+    ///
+    /// # Errors
+    ///
+    /// The runtime is shutting down. A broken connection may show only in the next read or write.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         match &self.0 {
             Link::Plain(stream) => stream.ready(interest).await,
@@ -185,11 +236,19 @@ impl TcpStream {
     }
 
     /// Waits until there are bytes to read.
+    ///
+    /// # Errors
+    ///
+    /// The runtime is shutting down. A broken connection may show only in the next read or write.
     pub async fn readable(&self) -> io::Result<()> {
         self.ready(Interest::READABLE).await.map(drop)
     }
 
     /// Waits until the socket takes bytes.
+    ///
+    /// # Errors
+    ///
+    /// The runtime is shutting down. A broken connection may show only in the next read or write.
     pub async fn writable(&self) -> io::Result<()> {
         self.ready(Interest::WRITABLE).await.map(drop)
     }
@@ -278,6 +337,10 @@ impl AsyncWrite for TcpStream {
 }
 
 /// Makes the system check that a silent peer still exists. The first probe comes after this time.
+///
+/// # Errors
+///
+/// The system refuses a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     stream.with_socket(|stream| tcp::keep_alive(stream, after))
 }

@@ -10,6 +10,10 @@ use super::net::TcpStream;
 pub const READ_BYTES: usize = 64 * 1024;
 
 /// Writes as many bytes as the socket takes now, and returns their number.
+///
+/// # Errors
+///
+/// The connection is broken, and this call has written nothing. A full socket is not an error.
 pub fn write(stream: &TcpStream, bytes: &[u8]) -> io::Result<usize> {
     write_with(bytes, |bytes| stream.try_write(bytes))
 }
@@ -28,7 +32,11 @@ fn write_with(bytes: &[u8], mut try_write: impl FnMut(&[u8]) -> io::Result<usize
     Ok(written)
 }
 
-/// Reads once. Returns true if there were any bytes. The end of the stream is an error.
+/// Reads once. Returns true if there were any bytes.
+///
+/// # Errors
+///
+/// The other side has closed the connection, or it is broken.
 pub fn read(stream: &TcpStream, input: &mut BytesMut) -> io::Result<bool> {
     input.reserve(READ_BYTES);
     match stream.try_read_buf(input) {

@@ -56,6 +56,10 @@ pub fn fill_secret(buffer: &mut [u8]) -> std::io::Result<()> {
 }
 
 /// Fills a buffer with random bits, which everybody can guess from the seed of the simulation.
+///
+/// # Errors
+///
+/// Never fails in the simulation.
 #[cfg(feature = "sim")]
 pub fn fill_secret(buffer: &mut [u8]) -> std::io::Result<()> {
     fill(buffer);

@@ -12,6 +12,10 @@ pub use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 
 /// Listens on an address, on the current runtime. A listener on an IPv6 address takes no IPv4 connections.
 /// They need a listener of their own.
+///
+/// # Errors
+///
+/// The address is in use, does not belong to this machine, or needs privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     if address.is_ipv6() {
@@ -24,6 +28,10 @@ pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
 
 /// Makes the system check that a silent peer still exists, as in redis-server. The first probe comes after
 /// this time. Three more follow, each after a third of it. Then the connection breaks.
+///
+/// # Errors
+///
+/// The system refuses a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, after)?;
@@ -39,11 +47,19 @@ pub struct Detached(std::net::TcpStream);
 
 impl Detached {
     /// Takes a connection from the runtime of this thread.
+    ///
+    /// # Errors
+    ///
+    /// The runtime cannot deregister the socket.
     pub fn from(stream: TcpStream) -> io::Result<Detached> {
         stream.into_std().map(Detached)
     }
 
     /// Gives the connection to the runtime of this thread.
+    ///
+    /// # Errors
+    ///
+    /// The runtime cannot register the socket.
     pub fn attach(self) -> io::Result<TcpStream> {
         TcpStream::from_std(self.0)
     }

@@ -32,6 +32,7 @@
 pub mod binary;
 pub mod certificates;
 pub mod cluster;
+pub mod curl;
 pub mod folder;
 pub mod laws;
 pub mod machines;

@@ -3,12 +3,11 @@
 //!
 //! The loads are those of `doc-service/examples/load`. It also reads the figures of the server processes.
 
-use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
@@ -153,7 +152,8 @@ impl DocumentServer {
         let program = built("release").join("rustidocs-server").display().to_string();
         DocumentServer::start("y-websocket", |port, folder| {
             let listen = format!("127.0.0.1:{port}");
-            [&program, "--listen", &listen, "--data", folder, "--idle-after", "1s"].map(str::to_owned).into()
+            let flags = ["--listen", &listen, "--data", folder, "--idle-after", "1s", "--log", "warn"];
+            [program.as_str()].into_iter().chain(flags).map(str::to_owned).collect()
         })
     }
 

@@ -11,16 +11,18 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (SHEET, &["shared", DOCUMENT]),
     (CALC, &["shared", DOCUMENT, SHEET]),
     (FILES, &["shared", DOCUMENT, SHEET, CALC]),
+    (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     ("persistence", &["shared"]),
     ("cluster", &["shared", "persistence"]),
-    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES]),
-    ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES]),
+    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR]),
+    ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR]),
     ("xtask", &[]),
 ];
 
 const DOCUMENT: &str = "rustidocs-document";
 const SHEET: &str = "rustidocs-sheet";
 const CALC: &str = "rustidocs-calc";
+const EDITOR: &str = "rustidocs-editor";
 const FILES: &str = "rustidocs-files";
 
 /// Crates that must also build on a machine without a window system, with all that they import.

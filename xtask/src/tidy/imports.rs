@@ -28,14 +28,16 @@ const NODE_FLOORS: Floors = &[
 ];
 
 const SERVICE_FLOORS: Floors = &[
-    &["announce", "auth", "catalog", "config", "health", "local_node", "log", "metrics", "outbox"],
+    &["announce", "auth", "beat", "catalog", "config", "health", "local_node", "log", "metrics", "outbox"],
     &["export", "memory"],
     &["save"],
     &["room"],
     &["directory"],
     &["service"],
-    &["control", "gateway"],
+    &["gateway"],
     &["sheet"],
+    &["program"],
+    &["control"],
     &["http"],
     &["start"],
 ];

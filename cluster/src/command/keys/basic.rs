@@ -6,18 +6,30 @@ use crate::keyspace::entry::Entry;
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `DEL key…`, `UNLINK key…`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn del(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(args.from(1).filter(|key| context.remove(key)).count());
     Ok(())
 }
 
 /// `EXISTS key…`: a repeated key counts each time.
+///
+/// # Errors
+///
+/// Never fails.
 pub fn exists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(args.from(1).filter(|key| context.peek(key).is_some()).count());
     Ok(())
 }
 
 /// `TOUCH key…`: counts as use, also after CLIENT NO-TOUCH.
+///
+/// # Errors
+///
+/// Never fails.
 pub fn touch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.touches();
     reply.count(args.from(1).filter(|key| context.exists(key)).count());
@@ -25,6 +37,10 @@ pub fn touch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// `TYPE key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn type_of(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.simple(context.peek(args.at(1)).map_or("none", Entry::type_name));
     Ok(())

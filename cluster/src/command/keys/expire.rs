@@ -7,21 +7,37 @@ use crate::keyspace::entry::{Entry, NEVER};
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`
+///
+/// # Errors
+///
+/// The time is not an integer or overflows, or the options are unknown or contradict each other.
 pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, TimeForm::Seconds, "expire")
 }
 
 /// `PEXPIRE key milliseconds [NX | XX | GT | LT]`
+///
+/// # Errors
+///
+/// The time is not an integer or overflows, or the options are unknown or contradict each other.
 pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, TimeForm::Millis, "pexpire")
 }
 
 /// `EXPIREAT key unix-seconds [NX | XX | GT | LT]`
+///
+/// # Errors
+///
+/// The time is not an integer or overflows, or the options are unknown or contradict each other.
 pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, TimeForm::UnixSeconds, "expireat")
 }
 
 /// `PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]`
+///
+/// # Errors
+///
+/// The time is not an integer or overflows, or the options are unknown or contradict each other.
 pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set(context, &args, reply, TimeForm::UnixMillis, "pexpireat")
 }
@@ -107,6 +123,10 @@ fn set(
 }
 
 /// `PERSIST key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn persist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let persisted = context.entry(args.at(1)).is_some_and(|entry| entry.deadline() != NEVER);
     if persisted {
@@ -117,23 +137,39 @@ pub fn persist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 }
 
 /// `TTL key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn ttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = context.now_ms();
     tell(context, &args, reply, |at| at.saturating_sub(now).saturating_add(500) / 1_000)
 }
 
 /// `PTTL key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn pttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = context.now_ms();
     tell(context, &args, reply, |at| at.saturating_sub(now))
 }
 
 /// `EXPIRETIME key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn expiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     tell(context, &args, reply, |at| at.saturating_add(500) / 1_000)
 }
 
 /// `PEXPIRETIME key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn pexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     tell(context, &args, reply, |at| at)
 }

@@ -6,6 +6,10 @@ use crate::command::{Args, CommandError, KeyContext, Reply};
 
 /// `FLUSHALL [ASYNC | SYNC]`, `FLUSHDB [ASYNC | SYNC]`: both forms free the memory after the locks are
 /// released.
+///
+/// # Errors
+///
+/// [`CommandError::Syntax`] for any other argument.
 pub fn flushall(
     context: &mut KeyContext<'_>,
     args: Args<'_>,

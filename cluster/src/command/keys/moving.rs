@@ -10,6 +10,10 @@ use crate::keyspace::{clock, dump};
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `RENAME key newkey`
+///
+/// # Errors
+///
+/// [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     move_to(context, &args, true)?;
     reply.ok();
@@ -17,6 +21,10 @@ pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `RENAMENX key newkey`
+///
+/// # Errors
+///
+/// [`CommandError::NoSuchKey`] if the key does not exist.
 pub fn renamenx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let moved = move_to(context, &args, false)?;
     reply.flag(moved);
@@ -41,6 +49,10 @@ fn move_to(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Resu
 }
 
 /// `COPY source destination [DB 0] [REPLACE]`
+///
+/// # Errors
+///
+/// An option is unknown, the database is not 0, or source and destination are the same.
 pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (from, to) = (args.at(1), args.at(2));
     let (mut at, mut replace) = (3, false);
@@ -81,6 +93,10 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 }
 
 /// `DUMP key`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bytes = context.entry(args.at(1)).map(|entry| {
         let mut bytes = Vec::new();
@@ -92,6 +108,11 @@ pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 }
 
 /// `RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]`
+///
+/// # Errors
+///
+/// `BUSYKEY` if the key exists and there is no `REPLACE`. Also if an option or the time is invalid, or the
+/// dump is damaged.
 pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let (mut at, mut replace, mut absolute) = (4, false, false);

@@ -31,6 +31,11 @@ const HELP: &[&str] = &[
 ];
 
 /// `OBJECT ENCODING | FREQ | IDLETIME | REFCOUNT key`
+///
+/// # Errors
+///
+/// The subcommand or its number of arguments is wrong. `FREQ` fails without an LFU policy, and `IDLETIME`
+/// with one.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is(1, "help") && args.len() == 2 {
         reply.array(HELP.len());

@@ -41,6 +41,10 @@ impl Filter<'_> {
 }
 
 /// `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`
+///
+/// # Errors
+///
+/// The cursor is invalid, an option is unknown or has no value, or the count is not a positive integer.
 pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = std::str::from_utf8(args.at(1)).ok().and_then(|text| text.parse().ok());
     let cursor: u64 = cursor.ok_or(CommandError::text("ERR invalid cursor"))?;
@@ -126,6 +130,10 @@ fn step(
 }
 
 /// `KEYS pattern`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let filter = Filter { pattern: Some(args.at(1)), type_name: None, now_ms: context.now_ms() };
     let mut found = Vec::new();
@@ -139,6 +147,10 @@ pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 }
 
 /// `RANDOMKEY`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now_ms = context.now_ms();
     let lens: Vec<_> = (0..PARTITIONS).map(|index| context.partitions().partition(index).len()).collect();
@@ -170,6 +182,10 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `DBSIZE`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn dbsize(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).len()).sum());
     Ok(())

@@ -40,6 +40,11 @@ struct Operation {
 
 /// `BITFIELD key operation…`. The operations are `GET type offset`, `SET type offset value`,
 /// `INCRBY type offset increment` and `OVERFLOW WRAP | SAT | FAIL`.
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if an operation is malformed or out of
+/// range.
 pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     let changes = operations.iter().filter(|operation| operation.change.is_some());
@@ -61,6 +66,11 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 }
 
 /// `BITFIELD_RO key [GET type offset]…`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if an operation is malformed, or would
+/// write.
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {

@@ -21,6 +21,11 @@ pub(super) fn place_of_bit(word: &[u8], unit: usize) -> Result<usize> {
 }
 
 /// `SETBIT key offset value`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the offset is out of range, or the
+/// value is not 0 or 1.
 pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
     let bit = match args.int(3) {
@@ -38,6 +43,11 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `GETBIT key offset`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the offset is not an integer or out of
+/// range.
 pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -46,6 +56,10 @@ pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `BITOP AND | OR | XOR | NOT destination key…`: shorter strings are filled up with zeros.
+///
+/// # Errors
+///
+/// The operation is unknown, `NOT` has several sources, or a source is not a string.
 pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let combine: Option<fn(u8, u8) -> u8> = match () {
         () if args.is(1, "and") => Some(|a, b| a & b),
@@ -99,6 +113,11 @@ fn bits(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops::Rang
 }
 
 /// `BITCOUNT key [start end [BYTE | BIT]]`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the key exists and the range is
+/// malformed.
 pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     // As in Redis, a missing key gives 0 before the other arguments are checked.
     let Some(value) = context.string(args.at(1))? else {
@@ -127,6 +146,11 @@ fn count(value: &[u8], range: std::ops::Range<usize>) -> usize {
 }
 
 /// `BITPOS key bit [start [end [BYTE | BIT]]]`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the bit is not 0 or 1, or the key
+/// exists and the range is malformed.
 pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bit = match args.int(2)? {
         bit @ (0 | 1) => bit == 1,

@@ -10,21 +10,41 @@ use crate::keyspace::entry::Deadline;
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `INCR key`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the value is not an integer, or would
+/// overflow.
 pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, 1)
 }
 
 /// `DECR key`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the value is not an integer, or would
+/// overflow.
 pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, -1)
 }
 
 /// `INCRBY key increment`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the argument is not an
+/// integer, or the result would overflow.
 pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, args.int(2)?)
 }
 
 /// `DECRBY key decrement`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the argument is not an
+/// integer, or the result would overflow.
 pub fn decrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let decrement = args.int(2)?;
     let negated = decrement.checked_neg().ok_or(CommandError::text("ERR decrement would overflow"))?;
@@ -42,6 +62,11 @@ fn add(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: 
 }
 
 /// `INCRBYFLOAT key increment`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the increment is not a
+/// float, or the sum is not finite.
 pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let old = LongDouble::parse(context.string(key)?.unwrap_or(b"0"));

@@ -7,12 +7,20 @@ use crate::keyspace::entry::NEVER;
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `GET key`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.bulk_or_null(context.string(args.at(1))?);
     Ok(())
 }
 
 /// `GETDEL key`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.reads(true);
     reply.bulk_or_null(context.string(args.at(1))?);
@@ -23,6 +31,10 @@ pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST]`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type. Also if the options or the time are invalid.
 pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let now = context.now_ms();

@@ -7,6 +7,10 @@ use crate::keyspace::entry::{Deadline, NEVER};
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `MGET key…`: returns null for a key without a string.
+///
+/// # Errors
+///
+/// Never fails.
 pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.array(args.len() - 1);
     for key in args.from(1) {
@@ -18,6 +22,10 @@ pub fn mget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 /// `MSET key value…`
 ///
 /// Other clients see all changes or none, and a crash keeps all or none.
+///
+/// # Errors
+///
+/// [`CommandError::Arity`] if the last key has no value.
 pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     in_pairs(&args, "mset")?;
     set_pairs(context, &args);
@@ -26,6 +34,10 @@ pub fn mset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 }
 
 /// `MSETNX key value…`: sets all keys, or none if any of them exists.
+///
+/// # Errors
+///
+/// [`CommandError::Arity`] if the last key has no value.
 pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     in_pairs(&args, "msetnx")?;
     let new = !args.from(1).step_by(2).any(|key| context.exists(key));

@@ -8,6 +8,11 @@ use crate::keyspace::entry::{Deadline, NEVER};
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `APPEND key value`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::StringTooLong`] if the result
+/// is too long.
 pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, tail) = (args.at(1), args.at(2));
     let Some(old) = context.string(key)?.map(<[u8]>::len) else {
@@ -22,12 +27,21 @@ pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// `STRLEN key`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.count(context.string(args.at(1))?.map_or(0, <[u8]>::len));
     Ok(())
 }
 
 /// `GETRANGE key start end`: both ends are included, and negative ones count from the end.
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::NotAnInteger`] if an end is not
+/// an integer.
 pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -36,6 +50,11 @@ pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 }
 
 /// `SETRANGE key offset value`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::StringTooLong`] if the result
+/// is too long. Also if the offset is negative or not an integer.
 pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(3));
     let offset =

@@ -46,6 +46,11 @@ impl Options {
 }
 
 /// `SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]`
+///
+/// # Errors
+///
+/// The options contradict each other or are unknown, or the time is invalid. With `GET`,
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(2));
     if args.len() == 3 {
@@ -86,6 +91,10 @@ fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: Deadl
 }
 
 /// `SETNX key value`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let new = !context.exists(args.at(1));
     if new {
@@ -96,11 +105,21 @@ pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// `SETEX key seconds value`
+///
+/// # Errors
+///
+/// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
+/// positive or overflows.
 pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_for(context, args, reply, TimeForm::Seconds, "setex")
 }
 
 /// `PSETEX key milliseconds value`
+///
+/// # Errors
+///
+/// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
+/// positive or overflows.
 pub fn psetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     set_for(context, args, reply, TimeForm::Millis, "psetex")
 }
@@ -119,6 +138,10 @@ fn set_for(
 }
 
 /// `GETSET key value`
+///
+/// # Errors
+///
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn getset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.reads(true);
     reply.bulk_or_null(context.string(args.at(1))?);

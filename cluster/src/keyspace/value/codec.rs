@@ -103,6 +103,10 @@ pub struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Opens a value. Its first byte must be [`VERSION`].
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if there are no bytes, [`DecodeError::Version`] for another first byte.
     pub fn open(bytes: &'a [u8]) -> Result<Reader<'a>, DecodeError> {
         match bytes.first() {
             None => Err(DecodeError::Truncated),
@@ -112,17 +116,28 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a varint.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if no complete varint follows.
     pub fn varint(&mut self) -> Result<u64, DecodeError> {
         varint_at(self.bytes, &mut self.at).ok_or(DecodeError::Truncated)
     }
 
     /// Reads a varint that must fit into 32 bits.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if no complete varint follows, [`DecodeError::Damaged`] if it is too large.
     pub fn varint_u32(&mut self) -> Result<u32, DecodeError> {
         u32::try_from(self.varint()?).map_err(|_| DecodeError::Damaged("number above 32 bits"))
     }
 
-    /// Reads the number of items that take at least `bytes_each` each. If the rest of the value is too short
-    /// for them, this is an error.
+    /// Reads the number of items that take at least `bytes_each` each.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if the rest of the value is too short for the number or the items.
     pub fn count(&mut self, bytes_each: usize) -> Result<usize, DecodeError> {
         let count = usize::try_from(self.varint()?).map_err(|_| DecodeError::Truncated)?;
         let room = (self.bytes.len() - self.at) / bytes_each.max(1);
@@ -130,11 +145,19 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a string: varint length, then bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if the value ends too early.
     pub fn bytes(&mut self) -> Result<&'a [u8], DecodeError> {
         bytes_at(self.bytes, &mut self.at).ok_or(DecodeError::Truncated)
     }
 
     /// Reads eight bytes, little-endian, as a double.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Truncated`] if the value ends too early.
     pub fn double(&mut self) -> Result<f64, DecodeError> {
         let end = self.at.checked_add(8).ok_or(DecodeError::Truncated)?;
         let bytes = self.bytes.get(self.at..end).and_then(|bytes| bytes.try_into().ok());
@@ -143,6 +166,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks that no bytes are left.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError::Trailing`] if there are some.
     pub fn finish(self) -> Result<(), DecodeError> {
         if self.at == self.bytes.len() { Ok(()) } else { Err(DecodeError::Trailing) }
     }

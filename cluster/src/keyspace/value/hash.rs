@@ -198,7 +198,12 @@ impl Hash {
         }
     }
 
-    /// Reads a hash that [`Hash::encode`] wrote. A repeated field is an error.
+    /// Reads a hash that [`Hash::encode`] wrote.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value, or if a
+    /// field is repeated.
     pub fn decode(bytes: &[u8]) -> Result<Hash, DecodeError> {
         let mut reader = Reader::open(bytes)?;
         let count = reader.count(2)?;

@@ -64,7 +64,11 @@ macro_rules! types {
                 match self { $(Value::$type(_) => $tag,)* }
             }
 
-            /// Decodes a value of the type with this tag. The error says what is wrong with the bytes.
+            /// Decodes a value of the type with this tag.
+            ///
+            /// # Errors
+            ///
+            /// The tag is unknown, or the value is damaged or has no entries. The text says which.
             pub fn decode(tag: u8, bytes: &[u8]) -> Result<Value, String> {
                 let value: Value = match tag {
                     $($tag => $type::decode(bytes).map_err(|error| format!("{}: {error}", $name))?.into(),)*

@@ -153,7 +153,12 @@ impl Set {
         self.iter().for_each(|member| put_bytes(out, &member));
     }
 
-    /// Reads a set that [`Set::encode`] wrote. A repeated member is an error.
+    /// Reads a set that [`Set::encode`] wrote.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value, or if a
+    /// member is repeated.
     pub fn decode(bytes: &[u8]) -> Result<Set, DecodeError> {
         let mut reader = Reader::open(bytes)?;
         let count = reader.count(1)?;

@@ -113,6 +113,11 @@ impl Directory {
 
     /// Creates a document, and returns its id and kind. A document that exists already stays as it is. Then
     /// the result has the kind of that document.
+    ///
+    /// # Errors
+    ///
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
+    /// was refused, such as a missing right.
     pub async fn create(
         &self,
         id: Option<DocumentId>,
@@ -126,6 +131,11 @@ impl Directory {
     }
 
     /// The kind of a document. `None` if the document does not exist.
+    ///
+    /// # Errors
+    ///
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
+    /// was refused, such as a missing right.
     pub async fn kind(&self, id: &DocumentId) -> Result<Option<Kind>, DirectoryError> {
         match self {
             Directory::Service(service) => service.kind(id).await,
@@ -134,6 +144,11 @@ impl Directory {
     }
 
     /// Gives a document another title.
+    ///
+    /// # Errors
+    ///
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
+    /// was refused, such as a missing right.
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.rename(id, title).await,
@@ -142,6 +157,11 @@ impl Directory {
     }
 
     /// Carries out a request about the links to a document. Returns all links after it.
+    ///
+    /// # Errors
+    ///
+    /// [`DirectoryError::Refused`] without a document service. [`DirectoryError::Unreachable`] if the server
+    /// cannot be reached. Otherwise the reason why the request was refused, such as a missing right.
     pub async fn links(&self, id: &DocumentId, request: LinkRequest) -> Result<Links, DirectoryError> {
         match self {
             Directory::Service(service) => service.links(id, request).await,
@@ -152,6 +172,11 @@ impl Directory {
     }
 
     /// Deletes a document for everybody.
+    ///
+    /// # Errors
+    ///
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
+    /// was refused, such as a missing right.
     pub async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.delete(id).await,

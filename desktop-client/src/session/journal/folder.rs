@@ -46,6 +46,10 @@ impl Leftover {
     }
 
     /// Removes the file. Before this, its edits must be in another journal on disk, or the document deleted.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be removed.
     pub fn remove(self) -> io::Result<()> {
         fs::remove_file(&self.path)
     }
@@ -61,6 +65,11 @@ impl Folder {
     /// pushed to `pending`. The old files are removed when the edits are in the new journal and on disk.
     /// Edits of another kind of document stay where they are, because they would damage this one. Returns the
     /// edits that were taken over.
+    ///
+    /// # Errors
+    ///
+    /// The folder cannot be made or read, the new journal cannot be written, or an old one cannot be removed.
+    /// `pending` may already have some of the edits.
     pub fn open(
         &self,
         document: &DocumentId,
@@ -116,6 +125,10 @@ impl Folder {
 
     /// Replaces the local copy of a document. It is not fsynced: a lost copy only makes the next start
     /// slower.
+    ///
+    /// # Errors
+    ///
+    /// The folder cannot be made, or the copy cannot be written or renamed. The old copy then stays.
     pub fn write_copy(&self, document: &DocumentId, kind: Kind, state: &[u8]) -> io::Result<()> {
         let folder = self.make(document)?;
         let beside = folder.join(format!("{:016x}.{COPY}", random_u64()));
@@ -125,6 +138,10 @@ impl Folder {
     }
 
     /// Removes the files of a deleted document, except journals that other windows hold.
+    ///
+    /// # Errors
+    ///
+    /// The folder cannot be read, or a file cannot be removed. A missing copy is not an error.
     pub fn forget(&self, document: &DocumentId) -> io::Result<()> {
         for leftover in self.leftovers(document)? {
             leftover.remove()?;

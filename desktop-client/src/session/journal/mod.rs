@@ -37,7 +37,11 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Creates a journal. No file may exist at `path`.
+    /// Creates a journal.
+    ///
+    /// # Errors
+    ///
+    /// A file exists at `path`, or the new one cannot be created, locked or written.
     pub fn create(path: &Path, header: Header) -> io::Result<Journal> {
         let mut buffer = Vec::new();
         record::write_header(&header, &mut buffer)?;
@@ -47,6 +51,10 @@ impl Journal {
     }
 
     /// Appends an edit.
+    ///
+    /// # Errors
+    ///
+    /// The write fails, for example because the disk is full.
     pub fn append(&mut self, edit: &Edit) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(edit.update.len() + 32);
         record::write_edit(edit, &mut buffer);
@@ -54,6 +62,10 @@ impl Journal {
     }
 
     /// Records that everything except `pending` is *saved*. `number` is that of the last saved edit.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be truncated, appended to or rewritten.
     pub fn saved(&mut self, number: u64, pending: &Pending) -> io::Result<()> {
         if pending.is_empty() {
             self.file.set_len(self.header_bytes)?;
@@ -71,6 +83,10 @@ impl Journal {
 
     /// Writes the file again with only the pending edits. The old file stays whole until the new one is on
     /// disk.
+    ///
+    /// # Errors
+    ///
+    /// The new file cannot be written, synced or renamed, or its folder cannot be synced.
     pub fn rewrite(&mut self, pending: &Pending) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(pending.bytes() + 1024);
         record::write_header(&self.header, &mut buffer)?;
@@ -90,6 +106,10 @@ impl Journal {
     }
 
     /// A handle for an fsync on another thread. `None` if nothing was written since the last call.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot duplicate the file handle.
     pub fn take_unsynced(&mut self) -> io::Result<Option<File>> {
         if !std::mem::take(&mut self.unsynced) || self.bytes == self.header_bytes {
             return Ok(None);
@@ -98,12 +118,20 @@ impl Journal {
     }
 
     /// Syncs everything written to the disk, and waits for it.
+    ///
+    /// # Errors
+    ///
+    /// The fsync fails. The edits may then not be on disk.
     pub fn sync(&mut self) -> io::Result<()> {
         self.unsynced = false;
         self.file.sync_data()
     }
 
     /// Ends the journal. The file stays if it still holds edits.
+    ///
+    /// # Errors
+    ///
+    /// An empty journal cannot be removed, or one with edits cannot be synced.
     pub fn close(self) -> io::Result<()> {
         if self.bytes == self.header_bytes { fs::remove_file(&self.path) } else { self.file.sync_data() }
     }

@@ -35,6 +35,11 @@ type Publishing = Pin<Box<dyn Future<Output = Result<u64, ClientError>> + Send>>
 type Saving = Pin<Box<dyn Future<Output = u64> + Send>>;
 
 /// Connects a document through the cluster at `url`.
+///
+/// # Errors
+///
+/// [`LinkError::Refused`] if the address or the login is refused, [`LinkError::Unreachable`] if the cluster
+/// does not answer or the document cannot be read.
 pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Link, LinkError> {
     let unreachable = |error: ClientError| match error {
         ClientError::Auth { .. } => LinkError::Refused(sentence(&error.to_string())),

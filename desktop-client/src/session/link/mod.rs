@@ -65,6 +65,11 @@ impl Link {
 }
 
 /// Connects a document.
+///
+/// # Errors
+///
+/// [`LinkError::Unreachable`] if the server does not answer, [`LinkError::Refused`] if it is not trusted or
+/// refuses the connection, [`LinkError::Barred`] if the token gives no right to the document.
 pub async fn connect(server: Server, document: DocumentId, kind: Kind) -> Result<Link, LinkError> {
     match server {
         Server::Service { authority, prefix, encryption, token } => {

@@ -48,6 +48,12 @@ fn is_refusal(code: u16) -> bool {
 type Socket = WebSocketStream<TcpStream>;
 
 /// Connects a document through the service at `host:port`, which a proxy may serve under `prefix`.
+///
+/// # Errors
+///
+/// [`LinkError::Unreachable`] if the service does not answer or closes the connection, [`LinkError::Refused`]
+/// if it is not trusted or refuses the handshake, [`LinkError::Barred`] if the token gives no right to the
+/// document.
 pub async fn connect(
     authority: &str,
     prefix: &str,

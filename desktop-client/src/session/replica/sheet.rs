@@ -1,7 +1,7 @@
 //! A sheet document that this window edits. Undo is only for the edits of this window.
 
 use bytes::Bytes;
-use rustidocs_sheet::{Change, InputContext, OwnFilters, SheetDocument, Workbook};
+use rustidocs_sheet::{Change, InputContext, SheetDocument, Workbook};
 use shared::protocol::state_vector::ClientId;
 
 use super::text::Broken;
@@ -21,6 +21,10 @@ pub struct SheetReplica {
 impl SheetReplica {
     /// A document with an empty sheet. `client` must be random: two windows must never have the same id, even
     /// one after the other.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<SheetReplica, Broken> {
         let document = SheetDocument::new(client).map_err(|_| Broken)?;
         let (shown, undo_state) = Default::default();
@@ -73,13 +77,6 @@ impl SheetReplica {
         }
     }
 
-    /// Sets the person's own filters. They are not part of the document. It must not be lent.
-    pub fn set_own_filters(&mut self, own: &OwnFilters) {
-        if let Some(document) = &mut self.document {
-            document.set_own_filters(own);
-        }
-    }
-
     /// Returns two flags: undo is possible, redo is possible.
     pub fn undo_state(&self) -> (bool, bool) {
         self.document.as_ref().map_or(self.undo_state, |document| (document.can_undo(), document.can_redo()))
@@ -88,6 +85,10 @@ impl SheetReplica {
 
 /// Applies updates of others in one transaction. Returns the parts to draw and to compute again. The first
 /// update of an untouched document is the whole document.
+///
+/// # Errors
+///
+/// [`Broken`] if the document is broken afterwards. An update that is only refused is logged and skipped.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,

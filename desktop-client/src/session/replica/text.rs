@@ -39,6 +39,10 @@ pub struct TextReplica {
 impl TextReplica {
     /// An empty text. `client` must be random: two windows must never have the same id, even one after the
     /// other.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextReplica, Broken> {
         let document = TextDocument::new(client).map_err(|_| Broken)?;
         Ok(TextReplica { document, started: Instant::now(), elsewhere: None, others: 0 })
@@ -56,6 +60,10 @@ impl TextReplica {
     }
 
     /// Replaces characters. Returns the update for the others, or `None` if nothing changed.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn splice(&mut self, at: usize, deleted: usize, inserted: &str) -> Result<Option<Bytes>, Broken> {
         if self.is_read_only() {
             return Ok(None);
@@ -75,6 +83,10 @@ impl TextReplica {
     }
 
     /// Applies updates of others in one transaction. Returns the changes for the view.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken afterwards. An update that is only refused is logged and skipped.
     pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<Change>, Broken> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();
@@ -130,6 +142,10 @@ impl TextReplica {
     }
 
     /// Undoes the last edits of this window.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn undo(&mut self) -> Result<Undone, Broken> {
         if self.is_read_only() {
             return Ok(Undone::default());
@@ -138,6 +154,10 @@ impl TextReplica {
     }
 
     /// Redoes the edits that undo took back.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn redo(&mut self) -> Result<Undone, Broken> {
         if self.is_read_only() {
             return Ok(Undone::default());

@@ -134,6 +134,10 @@ impl Room {
 
     /// Takes an edit of the page. Returns the edits for the journal. A long edit, such as a big paste,
     /// becomes several.
+    ///
+    /// # Errors
+    ///
+    /// [`EditRefused::Full`] if too much is unsaved, [`EditRefused::Bad`] if the document refuses the update.
     pub fn edited(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<Edit>, EditRefused> {
         if self.is_full() {
             return Err(EditRefused::Full);

@@ -1,12 +1,12 @@
-//! Turns actions of the person in grid, formula bar and tabs into edits.
+//! Turns actions of the person in grid, formula bar and tabs into commands.
 
 use std::rc::Rc;
 
 use gtk::glib;
 use relm4::gtk;
-use rustidocs_document::guard::Broken;
-use rustidocs_sheet::action::{Action, FontStyle, LineRange};
-use rustidocs_sheet::{Area, Axis, Edit, EditError, InputContext, SheetDocument, SheetId};
+use rustidocs_editor::{Operation, RangeRef};
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::{Axis, CellRange, InputContext, SheetId};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::grid::{Grid, GridEvent, Part};
@@ -78,22 +78,20 @@ impl Binding {
                 let active = if extend { selection.active } else { extent };
                 self.parts.grid.select(Selection { active, extent });
             }
-            GridEvent::Clear => {
-                self.act(&Action::Clear(self.area()));
-            }
+            GridEvent::Clear => self.run(Operation::Clear { range: self.range_ref() }),
             GridEvent::Copy { cut } => self.copy(cut),
             GridEvent::Paste => self.paste(),
             GridEvent::Undo => self.undo(),
             GridEvent::Redo => self.redo(),
-            GridEvent::Bold => self.act(&Action::Toggle(self.selection(), FontStyle::Bold)),
-            GridEvent::Italic => self.act(&Action::Toggle(self.selection(), FontStyle::Italic)),
+            GridEvent::Bold => self.run(Operation::Bold { range: self.range_ref() }),
+            GridEvent::Italic => self.run(Operation::Italic { range: self.range_ref() }),
             GridEvent::Tool(event) => self.use_tool(event),
             GridEvent::Resize(part, pixels) => self.resize(part, pixels),
             GridEvent::Menu(part, x, y) => self.open_menu(part, x, y),
             GridEvent::Note => self.open_note(),
             GridEvent::Choose => self.choose(),
             GridEvent::AskCell => self.parts.bar.ask_name(),
-            GridEvent::Lines(event) => self.lines_event(event),
+            GridEvent::Dimension(event) => self.lines_event(event),
             GridEvent::NewSheet => self.tab_event(TabEvent::Add),
             GridEvent::OtherSheet(by) => {
                 let place = self.place().saturating_add_signed(isize::try_from(by).unwrap_or(0));
@@ -108,7 +106,7 @@ impl Binding {
             TabEvent::Add => {
                 let before = self.replica.borrow().workbook().sheets().len();
                 let shown = self.shown.borrow().clone();
-                self.act_then(&shown, &Action::AddSheet, move |binding| {
+                self.run_then(&shown, Operation::AddSheet, move |binding| {
                     let sheets = binding.replica.borrow().workbook().sheets().len();
                     if sheets > before && !binding.parts.editor.is_editing() {
                         binding.turn_to(sheets - 1);
@@ -123,20 +121,13 @@ impl Binding {
             }
             TabEvent::Delete(place) => {
                 if let Some((id, name)) = self.sheet_at(place) {
-                    let deleted = id.clone();
-                    self.act_then(&id, &Action::DeleteSheet, move |binding| {
-                        if binding.sheet_at_id(&deleted).is_none() {
-                            let words = format!("“{name}” was deleted. Ctrl+Z brings it back.");
-                            (binding.report)(BindingEvent::Message(words));
-                        }
+                    self.run_then(&id, Operation::DeleteSheet, move |binding| {
+                        let words = format!("“{name}” was deleted. Ctrl+Z brings it back.");
+                        (binding.report)(BindingEvent::Message(words));
                     });
                 }
             }
         }
-    }
-
-    fn sheet_at_id(&self, id: &SheetId) -> Option<String> {
-        self.replica.borrow().workbook().sheet(id).map(|sheet| sheet.name().to_owned())
     }
 
     fn sheet_at(&self, place: usize) -> Option<(SheetId, String)> {
@@ -146,68 +137,7 @@ impl Binding {
 
     /// Gives a sheet another name.
     pub(in crate::sheet) fn rename(self: &Rc<Self>, sheet: &SheetId, name: &str) {
-        self.act_on(sheet, &Action::RenameSheet(name.to_owned()));
-    }
-
-    /// Carries out an action on the shown sheet.
-    pub(super) fn act(self: &Rc<Self>, action: &Action) {
-        let sheet = self.shown.borrow().clone();
-        self.act_on(&sheet, action);
-    }
-
-    /// Carries out an action, publishes the edit and shows it. If the action is refused, the person gets the
-    /// reason.
-    pub(super) fn act_on(self: &Rc<Self>, sheet: &SheetId, action: &Action) {
-        self.act_then(sheet, action, |_| {});
-    }
-
-    /// Carries out an action, and then does something that needs the result. If the action takes long, this
-    /// happens after the call.
-    pub(super) fn act_then(
-        self: &Rc<Self>,
-        sheet: &SheetId,
-        action: &Action,
-        then: impl FnOnce(&Rc<Binding>) + 'static,
-    ) {
-        if !self.editable.get() {
-            return;
-        }
-        let (id, action) = (sheet.clone(), action.clone());
-        let places = match action {
-            Action::DefineName(..) | Action::Choices(..) => self.all_places(),
-            _ => self.places(sheet),
-        };
-        self.change_when_back(places, move |binding| {
-            binding.work(
-                move |document| document.act(&id, &action),
-                move |binding, edited| {
-                    binding.finish_edit(edited);
-                    then(binding);
-                },
-            );
-        });
-    }
-
-    /// Publishes an edit and shows it, or tells why it was refused.
-    pub(super) fn finish_edit(self: &Rc<Self>, edited: Result<Edit, EditError>) {
-        match edited {
-            Ok(edit) => self.finish(edit),
-            Err(error) => self.refuse(&error),
-        }
-    }
-
-    /// Makes a short edit. If the document is away, the window waits for it.
-    pub(super) fn edit(
-        self: &Rc<Self>,
-        edit: impl FnOnce(&mut SheetDocument) -> Result<Edit, EditError>,
-    ) -> Result<Edit, EditError> {
-        let places = self.places(&self.shown.borrow());
-        self.wait();
-        if !self.are_same(&places) {
-            return Err(EditError::Moved);
-        }
-        self.set_year();
-        self.replica.borrow_mut().document().ok_or(EditError::Broken(Broken)).and_then(edit)
+        self.run_then(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
     }
 
     /// Gives dates that are typed without a year the current local year.
@@ -219,8 +149,13 @@ impl Binding {
     }
 
     /// The selected cells.
-    pub(super) fn area(&self) -> Area {
-        self.selection().area()
+    pub(super) fn range(&self) -> CellRange {
+        self.selection().range()
+    }
+
+    /// The same for a command.
+    pub(super) fn range_ref(&self) -> RangeRef {
+        self.selection().into()
     }
 
     /// Moves the selection to the edge of a block of filled cells.
@@ -233,13 +168,13 @@ impl Binding {
         }
     }
 
-    fn resize(self: &Rc<Self>, part: Part, pixels: f64) {
+    pub(super) fn resize(self: &Rc<Self>, part: Part, pixels: f64) {
         let (axis, at) = match part {
             Part::ColumnBorder(col) => (Axis::Col, col),
             Part::RowBorder(row) => (Axis::Row, row),
             _ => return,
         };
-        self.act(&Action::Resize(LineRange { axis, at, count: 1 }, pixels));
+        self.run(Operation::Resize { range: DimensionRange { axis, at, count: 1 }.into(), axis, pixels });
     }
 
     /// The selected cells, with the active one.

@@ -2,7 +2,7 @@
 
 use rustidocs_sheet::Axis;
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::sheet::grid::{GridEvent, Part};
 use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
@@ -16,7 +16,7 @@ fn clearing_empties_what_is_selected_and_nothing_else() {
         for cell in ["A1", "B1", "B2", "C1"] {
             fixture.types(cell, "x");
         }
-        fixture.selects(area("B2", "A1"));
+        fixture.selects(range("B2", "A1"));
         fixture.does(GridEvent::Clear);
         let shown: Vec<String> = ["A1", "B1", "B2", "C1"].map(|cell| fixture.text(cell)).into();
         assert_eq!(shown, ["", "", "", "x"]);
@@ -28,16 +28,16 @@ fn lines_are_inserted_deleted_hidden_and_sized_where_the_selection_is() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.types("B2", "here");
-        fixture.selects(area("A1", "A2"));
+        fixture.selects(range("A1", "A2"));
         fixture.binding.insert(Axis::Row);
         assert_eq!(fixture.text("B4"), "here");
         fixture.selects(Selection::cell(at("A1")));
         fixture.binding.insert(Axis::Col);
         assert_eq!(fixture.text("C4"), "here");
-        fixture.selects(area("A1", "A3"));
+        fixture.selects(range("A1", "A3"));
         fixture.binding.delete(Axis::Row);
         assert_eq!(fixture.text("C1"), "here");
-        fixture.selects(area("A1", "B1"));
+        fixture.selects(range("A1", "B1"));
         fixture.binding.delete(Axis::Col);
         assert_eq!(fixture.text("A1"), "here");
         fixture.tells();
@@ -48,7 +48,7 @@ fn lines_are_inserted_deleted_hidden_and_sized_where_the_selection_is() {
         fixture.selects(Selection::cell(at("A2")));
         fixture.binding.hide(Axis::Row, true);
         assert_eq!((rows(&fixture).size(1), rows(&fixture).size(2)), (0.0, usual));
-        fixture.selects(area("A1", "A3"));
+        fixture.selects(range("A1", "A3"));
         fixture.binding.hide(Axis::Row, false);
         assert_eq!(rows(&fixture).size(1), usual);
         fixture.does(GridEvent::Resize(Part::RowBorder(4), 77.4));
@@ -64,7 +64,7 @@ fn a_sheet_whose_rows_are_all_deleted_is_empty_and_has_rows() {
         let fixture = Fixture::new();
         fixture.types("A3", "x");
         let last = fixture.binding.parts.grid.read(|model| model.size().row);
-        fixture.selects(area("A1", &format!("A{last}")));
+        fixture.selects(range("A1", &format!("A{last}")));
         fixture.binding.delete(Axis::Row);
         assert_eq!((fixture.text("A3"), fixture.told()), (String::new(), Vec::new()));
         fixture.types("A3", "y");
@@ -81,7 +81,7 @@ fn ctrl_and_an_arrow_go_to_the_edge_of_what_is_filled() {
         }
         fixture.selects(Selection::cell(at("A2")));
         fixture.does(GridEvent::Jump { direction: Direction::Down, extend: true });
-        assert_eq!(fixture.binding.selection(), area("A2", "A4"));
+        assert_eq!(fixture.binding.selection(), range("A2", "A4"));
         fixture.does(GridEvent::Jump { direction: Direction::Up, extend: false });
         assert_eq!(fixture.active(), at("A1"));
     });
@@ -141,7 +141,7 @@ fn cells_are_found_by_what_they_show_around_the_end_of_the_sheet() {
         assert_eq!(find(FindEvent::Words("apple".into())), "1 of 2");
         fixture.tells();
         fixture.ben_types("A9", "Apples");
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
         let find = |event| fixture.binding.find(event);
         fixture.selects(Selection::cell(at("B3")));
@@ -158,9 +158,9 @@ fn the_selection_is_summed_up() {
             fixture.types(cell, typed);
         }
         fixture.computes();
-        fixture.selects(area("A1", "B3"));
+        fixture.selects(range("A1", "B3"));
         assert_eq!(fixture.binding.summary(), "Sum 5 · Average 2.5 · Count 2");
-        fixture.selects(area("B1", "C4"));
+        fixture.selects(range("B1", "C4"));
         assert_eq!(fixture.binding.summary(), "4 × 2");
         fixture.selects(Selection::cell(at("A1")));
         assert_eq!(fixture.binding.summary(), "");

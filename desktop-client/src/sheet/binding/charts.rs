@@ -10,7 +10,8 @@ use gtk::gdk_pixbuf::Pixbuf;
 use gtk::{gdk, gio, glib};
 use relm4::{adw, gtk};
 use rustidocs_calc::view::chart::{Plot, Unfit};
-use rustidocs_sheet::{Action, Area, Chart, ChartAction, ChartChange};
+use rustidocs_editor::{ChartUpdate, Operation};
+use rustidocs_sheet::{CellRange, Chart, ChartChange};
 
 use super::Binding;
 use crate::sheet::axis::Axis;
@@ -154,7 +155,7 @@ impl Binding {
         let before: Vec<String> = self.charts.shown.borrow().keys().cloned().collect();
         let sheet = self.shown.borrow().clone();
         let on = sheet.clone();
-        self.act_then(&sheet, &Action::Chart(ChartAction::Insert(self.area())), move |binding| {
+        self.run_then(&sheet, Operation::InsertChart { range: self.range_ref() }, move |binding| {
             if binding.parts.editor.is_editing() || *binding.shown.borrow() != on {
                 return;
             }
@@ -190,9 +191,9 @@ impl Binding {
         let known = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone());
         let chart = self.with_sheet(|_, sheet| {
             let chart = sheet.chart(id)?;
-            Some((chart.clone(), chart.area(sheet), chart.place(sheet)))
+            Some((chart.clone(), chart.range(sheet), chart.place(sheet)))
         });
-        let (Some(view), Some((chart, area, at))) = (known, chart.flatten()) else { return };
+        let (Some(view), Some((chart, range, at))) = (known, chart.flatten()) else { return };
         match event {
             ChartEvent::Focused => {
                 self.end_typing();
@@ -219,8 +220,8 @@ impl Binding {
                 let size = Some([(width + across) as u32, (height + down) as u32]);
                 self.change_chart(id, ChartChange { size, ..ChartChange::default() });
             }
-            ChartEvent::Edit => self.ask_for_chart(id, &chart, area),
-            ChartEvent::Delete => self.act(&Action::Chart(ChartAction::Delete(id.to_owned()))),
+            ChartEvent::Edit => self.ask_for_chart(id, &chart, range),
+            ChartEvent::Delete => self.run(Operation::DeleteChart { chart: id.to_owned() }),
             ChartEvent::Menu(x, y) => self.open_chart_menu(&view, id, (x, y)),
             ChartEvent::Leave => self.focus(),
             ChartEvent::Undo => self.undo(),
@@ -230,15 +231,24 @@ impl Binding {
 
     fn change_chart(self: &Rc<Self>, id: &str, change: ChartChange) {
         if change != ChartChange::default() {
-            self.act(&Action::Chart(ChartAction::Change(id.to_owned(), change)));
+            let ChartChange { kind, title, data, layout, at, size } = change;
+            let change = ChartUpdate {
+                kind,
+                title,
+                range: data.map(Into::into),
+                layout,
+                at: at.map(Into::into),
+                size,
+            };
+            self.run(Operation::ChangeChart { chart: id.to_owned(), change });
         }
     }
 
-    fn ask_for_chart(self: &Rc<Self>, id: &str, chart: &Chart, area: Option<Area>) {
+    fn ask_for_chart(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
         let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
         let Some(window) = window.filter(|_| self.editable.get()) else { return };
         let (binding, id) = (Rc::downgrade(self), id.to_owned());
-        chart_dialog::ask(&window, chart, area, move |change| {
+        chart_dialog::ask(&window, chart, range, move |change| {
             if let Some(binding) = binding.upgrade() {
                 binding.change_chart(&id, change);
             }

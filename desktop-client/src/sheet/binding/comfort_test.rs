@@ -2,7 +2,7 @@
 
 use relm4::gtk::gdk::{Key, ModifierType};
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::sheet::cell_editor::Outcome;
 use crate::sheet::grid::GridEvent;
 use crate::sheet::replace_bar::ReplaceEvent;
@@ -28,11 +28,11 @@ const NONE: ModifierType = ModifierType::empty();
 fn an_open_formula_shows_its_cells_completes_names_and_turns_dollars() {
     on_display(|| {
         let fixture = Fixture::new();
-        fixture.selects(area("B1", "B3"));
+        fixture.selects(range("B1", "B3"));
         fixture.binding.go("Rates");
         fixture.selects(Selection::cell(at("D1")));
         fixture.begins("=A1+A1*r");
-        assert_eq!(fixture.referred(), [(area("A1", "A1"), 0), (area("A1", "A1"), 0)]);
+        assert_eq!(fixture.referred(), [(range("A1", "A1"), 0), (range("A1", "A1"), 0)]);
         assert!(fixture.presses(Key::Tab, NONE));
         assert_eq!(fixture.bar(), "=A1+A1*Rates", "own names come first");
         assert!(!fixture.presses(Key::Return, NONE), "the name is complete, so Return ends the formula");
@@ -76,12 +76,12 @@ fn return_after_a_row_of_tabs_goes_back_to_where_they_began() {
 fn names_lead_to_their_cells_in_any_sheet() {
     on_display(|| {
         let mut fixture = Fixture::new();
-        fixture.selects(area("C2", "C4"));
+        fixture.selects(range("C2", "C4"));
         fixture.binding.go("Prices");
         assert_eq!(fixture.told(), ["The selected cells are called “Prices” now."]);
         fixture.binding.tab_event(crate::sheet::tabs::TabEvent::Add);
         fixture.binding.go("prices");
-        assert_eq!((fixture.binding.place(), fixture.binding.selection()), (0, area("C2", "C4")));
+        assert_eq!((fixture.binding.place(), fixture.binding.selection()), (0, range("C2", "C4")));
         fixture.binding.go("Sheet2!B7");
         assert_eq!((fixture.binding.place(), fixture.active()), (1, at("B7")));
         fixture.types("A1", "=SUM(Prices)");
@@ -120,7 +120,7 @@ fn a_note_is_shown_and_a_cell_takes_only_what_its_list_has() {
         let mut fixture = Fixture::new();
         fixture.ben_does(|document, sheet| document.write_note(sheet, at("B2"), "Ben", "Really?"));
         fixture.ben_does(|document, sheet| {
-            document.set_choices(sheet, area("B2", "B4").area(), "oak, beech", true)
+            document.set_validation(sheet, range("B2", "B4").range(), "oak, beech", true)
         });
         fixture.selects(Selection::cell(at("B2")));
         fixture.hears();

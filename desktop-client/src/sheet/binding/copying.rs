@@ -6,12 +6,13 @@ use std::time::Duration;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use rustidocs_calc::view::clipboard::Copied;
-use rustidocs_sheet::{Area, SheetId};
+use rustidocs_editor::Operation;
+use rustidocs_editor::outcome::ClipboardContent;
+use rustidocs_sheet::{CellRange, SheetId};
 
-use super::away::Places;
+use super::background::Places;
 use super::{Binding, BindingEvent};
-use crate::sheet::selection::{Position, Selection};
+use crate::sheet::selection::Selection;
 
 /// MIME type of tables in the clipboard.
 const HTML: &str = "text/html";
@@ -27,41 +28,24 @@ const NO_ANSWER: &str = "The other program did not send what it copied, so nothi
 impl Binding {
     /// Copies the selected cells. With `cut` they stay until they are pasted, and then leave their place.
     pub(super) fn copy(self: &Rc<Self>, cut: bool) {
-        let (area, id) = (self.area(), self.shown.borrow().clone());
-        let cut = cut && self.editable.get();
-        self.when_back(self.places(&id), move |binding| {
-            let values = binding.values.borrow().clone();
-            binding.work(
-                move |document| Copied::take(document, &values, &id, area, cut),
-                |binding, copied| match copied {
-                    Ok((copied, html)) => binding.put_on_clipboard(copied, html),
-                    Err(error) => binding.refuse(&error),
-                },
-            );
-        });
+        self.run(Operation::Copy { range: self.range_ref(), cut, print: false });
     }
 
     /// Puts copied cells on the clipboard.
-    fn put_on_clipboard(&self, copied: Copied, html: String) {
+    pub(super) fn put_on_clipboard(&self, ClipboardContent { text, html }: ClipboardContent) {
         let html = gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html.into_bytes()));
-        let both = gdk::ContentProvider::new_union(&[
-            html,
-            gdk::ContentProvider::for_value(&copied.text().to_value()),
-        ]);
-        if self.parts.grid.clipboard().set_content(Some(&both)).is_ok() {
-            self.copied.replace(Some(copied));
-            self.show_cut();
+        let both =
+            gdk::ContentProvider::new_union(&[html, gdk::ContentProvider::for_value(&text.to_value())]);
+        if self.parts.grid.clipboard().set_content(Some(&both)).is_err() {
+            self.copied.take();
         }
     }
 
     /// Frames the cells that leave their place when they are pasted.
     pub(super) fn show_cut(&self) {
         let copied = self.copied.borrow();
-        let area = self.with_sheet(|_, sheet| copied.as_ref()?.cut_from(sheet)).flatten();
-        let cut = area.map(|area| Selection {
-            active: Position { row: area.first_row, col: area.first_col },
-            extent: Position { row: area.last_row, col: area.last_col },
-        });
+        let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_from(sheet)).flatten();
+        let cut = range.map(Selection::from);
         if self.parts.grid.read(|model| model.cut != cut) {
             self.parts.grid.update(|model| model.cut = cut);
         }
@@ -72,13 +56,13 @@ impl Binding {
         if !self.editable.get() {
             return;
         }
-        let (area, sheet) = (self.area(), self.shown.borrow().clone());
+        let (range, sheet) = (self.range(), self.shown.borrow().clone());
         let places = self.places(&sheet);
         // What the person has just copied may not be on the clipboard yet.
-        self.when_back(places.clone(), move |binding| binding.paste_from_desktop(sheet, area, places));
+        self.when_back(places.clone(), move |binding| binding.paste_from_desktop(sheet, range, places));
     }
 
-    fn paste_from_desktop(self: &Rc<Self>, sheet: SheetId, area: Area, places: Places) {
+    fn paste_from_desktop(self: &Rc<Self>, sheet: SheetId, range: CellRange, places: Places) {
         let (binding, clipboard) = (Rc::downgrade(self), self.parts.grid.clipboard());
         let read = async move {
             let text = glib::future_with_timeout(ANSWER_WAIT, clipboard.read_text_future()).await.ok()?;
@@ -91,7 +75,7 @@ impl Binding {
             Some((html.is_some() || !text.is_empty()).then_some((text, html)))
         };
         self.expect(read, move |binding, read| match read {
-            Some(Some((text, html))) => binding.paste_into(sheet, area, places, text, html),
+            Some(Some((text, html))) => binding.paste_into(sheet, range, places, text, html),
             Some(None) => {}
             None => (binding.report)(BindingEvent::Message(NO_ANSWER.into())),
         });
@@ -101,7 +85,7 @@ impl Binding {
     fn paste_into(
         self: &Rc<Self>,
         sheet: SheetId,
-        area: Area,
+        range: CellRange,
         places: Places,
         text: String,
         html: Option<String>,
@@ -110,19 +94,7 @@ impl Binding {
             return;
         }
         self.change_when_back(places, move |binding| {
-            let mut copied = binding.copied.borrow().clone();
-            binding.work(
-                move |document| {
-                    let html = html.as_deref();
-                    let pasted = Copied::paste(&mut copied, document, &sheet, area, &text, html);
-                    (copied, pasted)
-                },
-                |binding, (copied, pasted)| {
-                    binding.copied.replace(copied);
-                    binding.finish_edit(pasted);
-                    binding.show_cut();
-                },
-            );
+            binding.run_then(&sheet, Operation::Paste { range: range.into(), text, html }, |_| {});
         });
     }
 
@@ -131,7 +103,7 @@ impl Binding {
     pub(super) fn paste_forms(self: &Rc<Self>, text: &str, html: Option<&str>) {
         let sheet = self.shown.borrow().clone();
         let places = self.places(&sheet);
-        self.paste_into(sheet, self.area(), places, text.to_owned(), html.map(str::to_owned));
+        self.paste_into(sheet, self.range(), places, text.to_owned(), html.map(str::to_owned));
     }
 
     fn is_own(&self, text: &str) -> bool {

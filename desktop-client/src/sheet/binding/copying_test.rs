@@ -4,7 +4,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use relm4::gtk::{gdk, glib};
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::Selection;
 use crate::ui::testing::{on_display, wait_for};
@@ -23,7 +23,7 @@ fn a_copied_formula_is_pasted_into_every_selected_cell() {
         fixture.selects(Selection::cell(at("B1")));
         fixture.does(GridEvent::Bold);
         fixture.does(GridEvent::Copy { cut: false });
-        fixture.selects(area("B2", "B4"));
+        fixture.selects(range("B2", "B4"));
         fixture.does(GridEvent::Paste);
         wait_for("the clipboard is read", || {
             fixture.tells();
@@ -42,11 +42,11 @@ fn cut_cells_stay_until_they_are_pasted_and_take_what_refers_to_them_along() {
         for (cell, typed) in [("A1", "2"), ("B1", "=A1*3"), ("C1", "=B1+1")] {
             fixture.types(cell, typed);
         }
-        fixture.selects(area("A1", "B1"));
+        fixture.selects(range("A1", "B1"));
         fixture.does(GridEvent::Copy { cut: true });
         fixture.computes();
         assert_eq!(shown(&fixture, &["A1", "B1", "C1"]), ["2", "6", "7"]);
-        assert_eq!(fixture.framed(), Some(area("A1", "B1")));
+        assert_eq!(fixture.framed(), Some(range("A1", "B1")));
         fixture.tells();
         fixture.selects(Selection::cell(at("A4")));
         fixture.does(GridEvent::Paste);
@@ -105,7 +105,7 @@ fn cells_of_other_programs_are_pasted_with_their_exact_values() {
 fn text_of_other_programs_is_pasted_as_if_it_were_typed() {
     on_display(|| {
         let mut fixture = Fixture::new();
-        fixture.selects(area("B2", "C3"));
+        fixture.selects(range("B2", "C3"));
         fixture.binding.paste_forms("1\tzwei\n=B2+1\t\"a\tb\"\n", None);
         fixture.computes();
         assert_eq!(shown(&fixture, &["B2", "C2", "B3", "C3"]), ["1", "zwei", "2", "a\tb"]);
@@ -127,7 +127,7 @@ fn other_programs_get_what_is_seen_and_the_exact_values() {
             fixture.types(cell, typed);
         }
         fixture.computes();
-        fixture.selects(area("A1", "B2"));
+        fixture.selects(range("A1", "B2"));
         fixture.does(GridEvent::Copy { cut: false });
         let clipboard = fixture.binding.grid().clipboard();
         let (text, html) = glib::MainContext::default().block_on(async {

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use rustidocs_calc::view::search::{Match, Matches};
-use rustidocs_sheet::Area;
-use rustidocs_sheet::search::{Query, Replacement};
-use shared::limits::SHEET_CELLS_MAX;
+use rustidocs_editor::{Notice, Operation};
+use rustidocs_sheet::CellRange;
+use rustidocs_sheet::search::Query;
 
 use super::Binding;
 use crate::sheet::replace_bar::ReplaceEvent;
@@ -73,20 +73,15 @@ impl Binding {
             return None;
         }
         let (query, sheet) = (self.finding.borrow().query.clone(), self.shown.borrow().clone());
-        let only = only_here.then(|| self.selection().active);
-        let replacement = Replacement { query, with, only, cells_max: SHEET_CELLS_MAX };
-        let hidden = self.replica.borrow().workbook().left_out(&sheet, &replacement);
-        match self.edit(|document| document.replace(&sheet, &replacement)) {
-            Ok(edit) => {
-                let cells = edit.changed_cells();
-                self.finish(edit);
-                Some((cells, hidden))
-            }
-            Err(error) => {
-                self.refuse(&error);
-                None
-            }
-        }
+        let at = only_here.then(|| self.selection().active.into());
+        let replaced = self.run_now(&sheet, Operation::Replace { query, with, at });
+        let outcome = replaced.inspect_err(|refusal| self.refuse(refusal)).ok()?;
+        let counts = outcome.notices.iter().find_map(|notice| match notice {
+            Notice::Replaced { cells, hidden } => Some((*cells, *hidden)),
+            _ => None,
+        });
+        self.show_outcome(outcome);
+        counts
     }
 
     /// Drops the matches, because the cells may have changed or moved.
@@ -108,7 +103,7 @@ impl Binding {
         let found = matches.next((self.place(), self.selection().active), forward, here);
         if let Some(Match { sheet, at, .. }) = found {
             let id = self.replica.borrow().workbook().sheets().get(sheet).map(|sheet| sheet.id().clone());
-            id.iter().for_each(|id| self.go_to(id, Area::cell(at)));
+            id.iter().for_each(|id| self.go_to(id, CellRange::cell(at)));
         }
         let hidden = matches.hidden();
         self.finding.borrow_mut().matches = Some(matches);

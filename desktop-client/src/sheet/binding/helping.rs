@@ -8,7 +8,7 @@ use gtk::pango;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_sheet::formula::functions::{FUNCTIONS, Function, Place, place_at_end};
-use rustidocs_sheet::formula::references::{Mark, marks, turn_dollars};
+use rustidocs_sheet::formula::references::{Mark, marks, toggle_absolute};
 
 use super::Binding;
 use crate::sheet::colors;
@@ -81,9 +81,9 @@ impl Binding {
         let shown = self.shown.borrow().clone();
         let here = marks.iter().filter(|mark| mark.sheet == shown);
         let referred: Vec<(Selection, usize)> = here
-            .map(|Mark { area, color, .. }| {
-                let active = Position { row: area.first_row, col: area.first_col };
-                (Selection { active, extent: Position { row: area.last_row, col: area.last_col } }, *color)
+            .map(|Mark { range, color, .. }| {
+                let active = Position { row: range.first_row, col: range.first_col };
+                (Selection { active, extent: Position { row: range.last_row, col: range.last_col } }, *color)
             })
             .collect();
         if self.parts.grid.read(|model| model.referred != referred) {
@@ -167,7 +167,7 @@ impl Binding {
                 self.show_offered();
             }
             Key::Tab | Key::Return | Key::KP_Enter if plain && offers => self.complete(),
-            Key::F4 if plain => self.turn_dollars(),
+            Key::F4 if plain => self.toggle_absolute(),
             Key::F2 if plain => self.parts.editor.turn_arrows(),
             _ => return false,
         }
@@ -195,12 +195,12 @@ impl Binding {
         entry.set_position(at);
     }
 
-    fn turn_dollars(&self) {
+    fn toggle_absolute(&self) {
         let entry = self.typed_into().clone();
         let text = self.parts.text.text().to_string();
         let caret = usize::try_from(entry.position()).unwrap_or(0);
         let before: usize = text.chars().take(caret).map(char::len_utf8).sum();
-        if let Some((text, end)) = turn_dollars(&text, before) {
+        if let Some((text, end)) = toggle_absolute(&text, before) {
             self.parts.text.set_text(&text);
             entry.set_position(text[..end].chars().count() as i32);
         }

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gdk, gio, glib};
 use relm4::gtk;
+use rustidocs_editor::Operation;
 use rustidocs_sheet::Axis;
-use rustidocs_sheet::action::{Action, LineRange};
 
 use super::{Binding, outline, tables};
 use crate::sheet::grid::Part;
@@ -50,7 +50,7 @@ impl Binding {
         add("cut", |binding| binding.copy(true));
         add("copy", |binding| binding.copy(false));
         add("paste", |binding| binding.paste());
-        add("clear", |binding| binding.act(&Action::Clear(binding.area())));
+        add("clear", |binding| binding.run(Operation::Clear { range: binding.range_ref() }));
         add("insert-chart", |binding| binding.insert_chart());
         add("go-to-chart", |binding| binding.go_to_chart());
         add("insert-rows", |binding| binding.insert(Axis::Row));
@@ -62,29 +62,24 @@ impl Binding {
         add("show-rows", |binding| binding.hide(Axis::Row, false));
         add("show-cols", |binding| binding.hide(Axis::Col, false));
         add("note", |binding| binding.open_note());
-        add("delete-notes", |binding| binding.act(&Action::DeleteNotes(binding.area())));
+        add("delete-notes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() }));
         add("choices", |binding| binding.ask_choices());
         outline::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
         tables::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
         group
     }
 
-    /// The selected rows or columns.
-    fn lines(&self, axis: Axis) -> LineRange {
-        LineRange::selected(axis, &self.selection())
-    }
-
     pub(super) fn insert(self: &Rc<Self>, axis: Axis) {
-        self.act(&Action::Insert(self.lines(axis)));
+        self.run(Operation::Insert { range: self.range_ref(), axis });
     }
 
     pub(super) fn delete(self: &Rc<Self>, axis: Axis) {
-        self.act(&Action::Delete(self.lines(axis)));
+        self.run(Operation::Delete { range: self.range_ref(), axis });
     }
 
     pub(super) fn hide(self: &Rc<Self>, axis: Axis, hidden: bool) {
-        let lines = self.lines(axis);
-        self.act(&if hidden { Action::Hide(lines) } else { Action::Show(lines) });
+        let range = self.range_ref();
+        self.run(if hidden { Operation::Hide { range, axis } } else { Operation::Show { range, axis } });
     }
 }
 

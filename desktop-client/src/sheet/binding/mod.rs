@@ -7,8 +7,8 @@
 //! # Layout
 //!
 //! - [`show`]: turns the workbook into the content of the grid.
-//! - [`act`]: turns actions of the person into edits.
-//! - [`away`]: long work on another thread.
+//! - [`act`]: turns actions of the person into commands. [`commands`]: hands them to the editor.
+//! - [`background`]: long work on another thread.
 //! - [`copying`]: the clipboard.
 //! - [`typing`]: edits of one cell. [`pointing`]: puts clicked cells into its formula. [`following`]: keeps
 //!   the formula right while others move the cells.
@@ -31,10 +31,9 @@ use std::sync::Arc;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::view::clipboard::Copied;
-use rustidocs_calc::{Calculator, Values};
-use rustidocs_document::guard;
-use rustidocs_sheet::changes::PARTIAL;
-use rustidocs_sheet::{CellKey, Change, Edit, OwnFilters, Sheet, SheetDocument, SheetId, Workbook};
+use rustidocs_calc::{EvaluatorClient, Values};
+use rustidocs_editor::Operation;
+use rustidocs_sheet::{CellKey, Change, OwnFilters, Sheet, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
 use super::filter_bar::FilterBar;
@@ -50,8 +49,9 @@ use crate::session::replica::{Broken, SheetReplica};
 use crate::ui::named::named;
 
 mod act;
-mod away;
+mod background;
 mod charts;
+mod commands;
 mod copying;
 mod described;
 mod explained;
@@ -72,7 +72,7 @@ mod tools;
 mod typing;
 mod values;
 
-use away::{Away, Places};
+use background::BackgroundJobs;
 use charts::Charts;
 use find::Finding;
 use helping::Offered;
@@ -134,10 +134,10 @@ impl Parts {
 pub(super) struct Binding {
     parts: Parts,
     replica: RefCell<SheetReplica>,
-    away: Away,
+    background: BackgroundJobs,
     outgoing: Outgoing,
     /// `None` if the system gave no thread. Then formulas show nothing.
-    calculator: RefCell<Option<Calculator>>,
+    evaluator: RefCell<Option<EvaluatorClient>>,
     /// The values of formulas that are computed already.
     values: RefCell<Arc<Values>>,
     /// The shown sheet.
@@ -174,7 +174,7 @@ impl Binding {
         parts: Parts,
         replica: SheetReplica,
         outgoing: Outgoing,
-        calculator: Option<Calculator>,
+        evaluator: Option<EvaluatorClient>,
         report: impl Fn(BindingEvent) + 'static,
     ) -> Rc<Binding> {
         let first =
@@ -182,10 +182,10 @@ impl Binding {
         let binding = Rc::new(Binding {
             parts,
             replica: RefCell::new(replica),
-            away: Away::new(),
+            background: BackgroundJobs::new(),
             outgoing,
             values: RefCell::default(),
-            calculator: RefCell::new(calculator),
+            evaluator: RefCell::new(evaluator),
             shown: RefCell::new(first),
             filled: RefCell::default(),
             target: RefCell::default(),
@@ -235,8 +235,8 @@ impl Binding {
 
     /// Shows the new values of formulas.
     pub(super) fn computed(self: &Rc<Self>) {
-        if let Some(calculator) = &*self.calculator.borrow() {
-            self.values.replace(calculator.values());
+        if let Some(evaluator) = &*self.evaluator.borrow() {
+            self.values.replace(evaluator.values());
         }
         self.forget_found();
         self.fill(true);
@@ -270,20 +270,12 @@ impl Binding {
 
     /// Undoes the last edit of this window.
     pub(super) fn undo(self: &Rc<Self>) {
-        if self.editable.get() {
-            self.change_when_back(Places::ANY, |binding| {
-                binding.work(SheetDocument::undo, Binding::finish_undo);
-            });
-        }
+        self.run(Operation::Undo);
     }
 
     /// Redoes the last edit that undo took back.
     pub(super) fn redo(self: &Rc<Self>) {
-        if self.editable.get() {
-            self.change_when_back(Places::ANY, |binding| {
-                binding.work(SheetDocument::redo, Binding::finish_undo);
-            });
-        }
+        self.run(Operation::Redo);
     }
 
     /// Returns two flags: undo is possible, redo is possible.
@@ -307,35 +299,12 @@ impl Binding {
         let workbook = replica.workbook();
         workbook.sheet(&self.shown.borrow()).map(|sheet| read(workbook, sheet))
     }
-
-    fn finish_undo(self: &Rc<Self>, edit: Result<Edit, guard::Broken>) {
-        match edit {
-            Ok(edit) => self.finish(edit),
-            Err(guard::Broken) => (self.report)(BindingEvent::Failed),
-        }
-    }
-
-    /// Publishes an edit and shows it.
-    fn finish(self: &Rc<Self>, edit: Edit) {
-        self.replica.borrow_mut().touch();
-        for update in edit.updates {
-            self.outgoing.push(update.into());
-        }
-        if self.outgoing.has_ended() {
-            (self.report)(BindingEvent::Ended);
-        }
-        self.show(&edit.changes);
-        if edit.is_partial {
-            (self.report)(BindingEvent::Message(PARTIAL.into()));
-        }
-        (self.report)(BindingEvent::Changed);
-    }
 }
 
 #[cfg(test)]
 mod act_test;
 #[cfg(test)]
-mod away_test;
+mod background_test;
 #[cfg(test)]
 mod comfort_test;
 #[cfg(test)]

@@ -4,12 +4,12 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
+use rustidocs_editor::Operation;
 use rustidocs_sheet::SheetId;
-use rustidocs_sheet::action::Action;
 use rustidocs_sheet::names::is_usable_name;
 
 use super::{Binding, BindingEvent};
-use crate::sheet::selection::{Area, Position, Selection};
+use crate::sheet::selection::{CellRange, Position};
 use crate::ui::named::{icon_button, named};
 
 /// Most names in the list. The list scrolls, but nobody reads more.
@@ -27,14 +27,13 @@ impl Binding {
         let (place, is_known) = {
             let replica = self.replica.borrow();
             let workbook = replica.workbook();
-            let lower = name.to_lowercase();
-            (workbook.place(name, &here), workbook.names().any(|(known, _)| known.to_lowercase() == lower))
+            (workbook.place(name, &here), workbook.known_name(name).is_some())
         };
-        if let Some((sheet, area)) = place {
-            self.go_to(&sheet, area);
+        if let Some((sheet, range)) = place {
+            self.go_to(&sheet, range);
             self.focus();
         } else if !is_known && self.editable.get() && is_usable_name(name) {
-            self.act(&Action::NameCells(self.area(), name.to_owned()));
+            self.run(Operation::NameCells { range: self.range_ref(), name: name.to_owned() });
             self.focus();
             (self.report)(BindingEvent::Message(format!("The selected cells are called “{name}” now.")));
         } else {
@@ -44,16 +43,13 @@ impl Binding {
     }
 
     /// Selects cells of any sheet.
-    pub(super) fn go_to(self: &Rc<Self>, sheet: &SheetId, area: Area) {
+    pub(super) fn go_to(self: &Rc<Self>, sheet: &SheetId, range: CellRange) {
         let place = self.replica.borrow().workbook().sheets().iter().position(|other| other.id() == sheet);
         if let Some(place) = place {
             self.turn_to(place);
         }
-        self.parts.grid.select(Selection {
-            active: Position { row: area.first_row, col: area.first_col },
-            extent: Position { row: area.last_row, col: area.last_col },
-        });
-        self.parts.grid.reveal(Position { row: area.first_row, col: area.first_col });
+        self.parts.grid.select(range.into());
+        self.parts.grid.reveal(Position { row: range.first_row, col: range.first_col });
     }
 
     /// Lets the button beside the name box open the list of names.
@@ -103,11 +99,11 @@ impl Binding {
             let goes = does(|binding, name, _| binding.go(name));
             go.connect_clicked(move |_| goes(""));
             let define = does(|binding, name, formula| {
-                binding.act(&Action::DefineName(name.to_owned(), formula.to_owned()));
+                binding.run(Operation::DefineName { name: name.to_owned(), formula: formula.to_owned() });
             });
             cells.connect_activate(move |entry| define(&entry.text()));
             let forget = does(|binding, name, _| {
-                binding.act(&Action::DefineName(name.to_owned(), String::new()));
+                binding.run(Operation::DefineName { name: name.to_owned(), formula: String::new() });
             });
             remove.connect_clicked(move |_| forget(""));
             let row = at as i32;

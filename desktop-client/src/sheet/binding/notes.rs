@@ -7,12 +7,12 @@ use gtk::gdk::Key;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use rustidocs_calc::view::choices::Offer;
-use rustidocs_sheet::action::Action;
+use rustidocs_calc::view::validation::Offer;
+use rustidocs_editor::Operation;
 use rustidocs_sheet::notes::words;
-use rustidocs_sheet::{Area, CellKey, SheetId};
+use rustidocs_sheet::{CellKey, CellRange, SheetId};
 
-use super::away::{NOT_DONE, Places};
+use super::background::{NOT_DONE, Places};
 use super::typing::DELETED;
 use super::{Binding, BindingEvent};
 use crate::sheet::selection::Position;
@@ -34,7 +34,7 @@ impl Binding {
     /// Gives the grid the notes of the shown sheet, and tells it if the active cell has a list.
     pub(super) fn show_notes(&self) {
         let notes: Option<BTreeMap<Position, Rc<str>>> = self.with_sheet(|_, sheet| {
-            let all = Area::between(
+            let all = CellRange::between(
                 Position::default(),
                 Position { row: sheet.rows().len(), col: sheet.cols().len() },
             );
@@ -57,7 +57,7 @@ impl Binding {
 
     fn has_choices(&self) -> bool {
         let (at, shown) = (self.selection().active, self.shown.borrow());
-        self.replica.borrow().workbook().choices_at(&shown, at).is_some()
+        self.replica.borrow().workbook().validation_at(&shown, at).is_some()
     }
 
     /// The list of the active cell.
@@ -98,7 +98,7 @@ impl Binding {
         popover.connect_closed(move |_| {
             let Some(binding) = binding.upgrade() else { return };
             let text = text.text(&text.start_iter(), &text.end_iter(), false);
-            binding.store_note(&sheet, key, &person, text.into());
+            binding.store_note(&sheet, key, text.into());
             binding.focus();
         });
         popover.popup();
@@ -106,13 +106,17 @@ impl Binding {
     }
 
     /// Stores a note. Its cell may have moved meanwhile.
-    fn store_note(self: &Rc<Self>, sheet: &SheetId, key: CellKey, person: &str, text: String) {
-        let (sheet, person) = (sheet.clone(), person.to_owned());
+    fn store_note(self: &Rc<Self>, sheet: &SheetId, key: CellKey, text: String) {
+        let sheet = sheet.clone();
         self.when_back(Places::ANY, move |binding| {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             match at {
                 Some((row, col)) if binding.editable.get() => {
-                    binding.act_on(&sheet, &Action::Note(Position { row, col }, person, text));
+                    binding.run_then(
+                        &sheet,
+                        Operation::Note { at: Position { row, col }.into(), text },
+                        |_| {},
+                    );
                 }
                 // The note is closed, so the person gets the text back with the reason.
                 _ if !text.is_empty() => {
@@ -167,7 +171,8 @@ impl Binding {
             // The cell may have moved meanwhile.
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             if let Some((row, col)) = at {
-                binding.act_on(&sheet, &Action::Type(Position { row, col }, word.typed.clone()));
+                let (at, text) = (Position { row, col }.into(), word.typed.clone());
+                binding.run_then(&sheet, Operation::Type { at, text }, |_| {});
             }
         });
         let binding = Rc::downgrade(self);
@@ -210,7 +215,11 @@ impl Binding {
                 let source = words.upgrade().filter(|_| keeps).map(|words| words.text().to_string());
                 let strict = strict.upgrade().is_some_and(|strict| strict.is_active());
                 popover.popdown();
-                binding.act(&Action::Choices(binding.area(), source.unwrap_or_default(), strict));
+                binding.run(Operation::Validate {
+                    range: binding.range_ref(),
+                    source: source.unwrap_or_default(),
+                    strict,
+                });
                 binding.focus();
             }
         };

@@ -3,7 +3,7 @@
 use rustidocs_sheet::Axis;
 use serde_json::{Value, json};
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::session::Person;
 use crate::session::person::Peer;
 use crate::session::presence::SHEET;
@@ -31,7 +31,7 @@ fn drawn(fixture: &Fixture) -> Vec<(String, Selection)> {
 fn ones_selection_is_told_by_the_ids_of_its_lines() {
     on_display(|| {
         let mut fixture = Fixture::new();
-        fixture.selects(area("B3", "D5"));
+        fixture.selects(range("B3", "D5"));
         let (_, presence) = fixture.tells();
         assert_eq!(
             presence[SHEET],
@@ -42,7 +42,7 @@ fn ones_selection_is_told_by_the_ids_of_its_lines() {
             })
         );
         fixture.ben_types("A9", "below");
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
         fixture.selects(Selection::cell(at("B4")));
         let (_, presence) = fixture.tells();
@@ -64,10 +64,10 @@ fn what_others_selected_is_drawn_follows_its_cells_and_goes_with_them() {
         fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
         assert!(!named(&fixture), "who stands still is not named again");
         fixture.ben_types("D9", "below");
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 1, 3));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 1, 3));
         fixture.hears();
         assert_eq!(drawn(&fixture)[0].1, Selection::cell(at("C8")));
-        fixture.ben_does(|document, sheet| document.delete_lines(sheet, Axis::Col, 2, 1));
+        fixture.ben_does(|document, sheet| document.delete_dimension(sheet, Axis::Col, 2, 1));
         fixture.hears();
         assert_eq!(drawn(&fixture), []);
         assert_eq!(fixture.described(), "A1: empty");

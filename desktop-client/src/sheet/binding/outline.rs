@@ -3,12 +3,13 @@
 use std::rc::Rc;
 
 use relm4::gtk::gio;
+use rustidocs_editor::TableOperation;
+use rustidocs_editor::table_command::OutlineChange;
 use rustidocs_sheet::Axis;
-use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::outline::Group;
 
 use super::Binding;
-use crate::sheet::selection::Selection;
 
 type Act = fn(&Rc<Binding>);
 
@@ -37,31 +38,22 @@ impl Binding {
     /// Columns if whole columns are selected, else rows.
     pub(super) fn selected_axis(&self) -> Axis {
         let selection = self.selection();
-        let is_whole = |axis: Axis| LineRange::selected(axis, &selection).count == axis.lines();
+        let is_whole = |axis: Axis| DimensionRange::selected(axis, &selection).count == axis.lines();
         if is_whole(Axis::Row) && !is_whole(Axis::Col) { Axis::Col } else { Axis::Row }
     }
 
     /// Groups the selected lines, or takes them out of a group.
     pub(super) fn group(self: &Rc<Self>, axis: Axis, grouped: bool) {
-        self.act(&Action::Group(LineRange::selected(axis, &self.selection()), grouped));
+        let change = if grouped { OutlineChange::Group } else { OutlineChange::Ungroup };
+        self.run_table(TableOperation::Outline { range: self.range_ref(), axis, change });
     }
 
     /// Collapses or expands a group: that of these lines, or of the selected ones.
-    pub(super) fn collapse(self: &Rc<Self>, lines: Option<LineRange>, collapsed: bool) {
+    pub(super) fn collapse(self: &Rc<Self>, lines: Option<DimensionRange>, collapsed: bool) {
         let selection = self.selection();
-        let lines = lines.unwrap_or_else(|| LineRange::selected(self.selected_axis(), &selection));
-        let shown = self.shown.borrow().clone();
-        let on = shown.clone();
-        self.act_then(&shown, &Action::Collapse(lines, collapsed), move |binding| {
-            if *binding.shown.borrow() != on {
-                return;
-            }
-            let seen = binding.with_sheet(|_, sheet| sheet.next_seen(lines.axis, selection.active));
-            let is_same = binding.selection() == selection && !binding.parts.editor.is_editing();
-            if let Some(seen) = seen.filter(|seen| is_same && collapsed && *seen != selection.active) {
-                binding.parts.grid.select(Selection::cell(seen));
-            }
-        });
+        let lines = lines.unwrap_or_else(|| DimensionRange::selected(self.selected_axis(), &selection));
+        let change = if collapsed { OutlineChange::Collapse } else { OutlineChange::Expand };
+        self.run_table(TableOperation::Outline { range: lines.into(), axis: lines.axis, change });
     }
 
     /// The groups of rows and of columns that the grid shows.

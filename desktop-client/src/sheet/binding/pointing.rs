@@ -88,7 +88,7 @@ impl Binding {
     fn reference(&self, at: Selection) -> Option<String> {
         let home = self.target.borrow().as_ref().map(|(sheet, _)| sheet.clone())?;
         self.with_sheet(|workbook, sheet| {
-            let stored = formula::refer(sheet, at.area(), **sheet.id() != *home, false)?;
+            let stored = formula::refer(sheet, at.range(), **sheet.id() != *home, false)?;
             Some(formula::show(&stored, workbook, Some(&home)))
         })?
     }

@@ -1,8 +1,8 @@
 //! Pointing at cells while a formula is typed, and scrolling below the last row.
 
-use rustidocs_sheet::{Area, Axis, Position};
+use rustidocs_sheet::{Axis, CellRange, Position};
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::sheet::cell_editor::Outcome;
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::{Direction, Selection};
@@ -85,7 +85,7 @@ fn a_sheet_goes_on_below_its_last_row_and_is_scrolled_no_further_than_it_is_used
             let bar = fixture.binding.parts.grid.vadjustment().expect("it scrolls");
             (bar.value() + bar.page_size(), bar.upper())
         };
-        let all = Area::between(Position { row: 0, col: 0 }, Position { row: 49_999, col: 0 });
+        let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 49_999, col: 0 });
         let typed: Vec<(Position, &str)> = all.positions().map(|at| (at, "1")).collect();
         fixture.ben_does(|document, sheet| document.type_all(sheet, &typed));
         assert!(scrolled(&fixture).1 < 5_000.0, "{:?}", scrolled(&fixture));
@@ -111,7 +111,7 @@ fn a_sheet_goes_on_below_its_last_row_and_is_scrolled_no_further_than_it_is_used
         );
         let (seen, end) = scrolled(&fixture);
         assert!(seen <= end && end < 51_000.0 * 26.0, "{seen} of {end}");
-        fixture.selects(area("A1", "A1048576"));
+        fixture.selects(range("A1", "A1048576"));
         assert_eq!(fixture.binding.summary(), "Sum 100010 · Average 2.00007999520029 · Count 50003");
         fixture.binding.insert(Axis::Row);
         assert_eq!(fixture.told().len(), 1, "a million rows more have no room, and it is said");

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use proptest::prelude::*;
-use rustidocs_sheet::{Area, Axis};
+use rustidocs_sheet::{Axis, CellRange};
 
 use super::testing::{Fixture, at};
 use crate::sheet::cell_editor::Outcome;
@@ -91,10 +91,10 @@ fn take(fixture: &mut Fixture, step: Step) {
             fixture.ben_does(|document, sheet| document.type_into(sheet, Position { row, col }, text));
         }
         Step::BenInserts(axis, at) => {
-            fixture.ben_does(|document, sheet| document.insert_lines(sheet, axis, at, 1))
+            fixture.ben_does(|document, sheet| document.insert_dimension(sheet, axis, at, 1))
         }
         Step::BenDeletes(axis, at) => {
-            fixture.ben_does(|document, sheet| document.delete_lines(sheet, axis, at, 1))
+            fixture.ben_does(|document, sheet| document.delete_dimension(sheet, axis, at, 1))
         }
         Step::Hear => fixture.hears(),
         Step::Tell => drop(fixture.tells()),
@@ -135,7 +135,7 @@ fn assert_same(fixture: &mut Fixture) {
         fixture.hears();
     }
     fixture.binding.wait();
-    let whole = Area::between(Position { row: 0, col: 0 }, Position { row: 12, col: 8 });
+    let whole = CellRange::between(Position { row: 0, col: 0 }, Position { row: 12, col: 8 });
     for Position { row, col } in whole.positions() {
         let name = Position { row, col }.name();
         fixture.selects(Selection::cell(at(&name)));
@@ -164,7 +164,7 @@ fn both_hold_the_same_if_another_thread_has_the_document_while_ana_goes_on() {
         let config = ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() };
         proptest!(config, |(steps in prop::collection::vec(step(), 1..40))| {
             let mut fixture = Fixture::new();
-            fixture.binding.away.patience.set(Duration::ZERO);
+            fixture.binding.background.timeout.set(Duration::ZERO);
             for step in steps {
                 take(&mut fixture, step);
             }

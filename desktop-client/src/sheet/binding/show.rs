@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use rustidocs_sheet::changes::{REORDERED, torn};
-use rustidocs_sheet::{Area, CellKey, Change, Lines, SheetId};
+use rustidocs_sheet::{CellKey, CellRange, Change, Dimension, SheetId};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::axis::Axis;
@@ -46,10 +46,10 @@ impl Filled {
             && (self.cols.contains(&col) || col < self.frozen.col)
     }
 
-    fn area(&self) -> Area {
+    fn range(&self) -> CellRange {
         let last = |lines: &Range<usize>| lines.end.max(lines.start + 1) - 1;
         let (last_row, last_col) = (last(&self.rows), last(&self.cols));
-        Area { first_row: self.rows.start, first_col: self.cols.start, last_row, last_col }
+        CellRange { first_row: self.rows.start, first_col: self.cols.start, last_row, last_col }
     }
 
     fn covers(&self, rows: &Range<usize>, cols: &Range<usize>) -> bool {
@@ -65,8 +65,8 @@ impl Binding {
         if changes.is_empty() {
             return;
         }
-        if let Some(calculator) = &mut *self.calculator.borrow_mut() {
-            calculator.follow(self.replica.borrow().workbook(), changes);
+        if let Some(evaluator) = &mut *self.evaluator.borrow_mut() {
+            evaluator.follow(self.replica.borrow().workbook(), changes);
         }
         let shown = self.shown.borrow().clone();
         let (mut lines, mut sheets, mut whole) = (false, false, false);
@@ -74,7 +74,7 @@ impl Binding {
         for change in changes {
             match change {
                 Change::Sheets | Change::Names => sheets = true,
-                Change::Lines(sheet) if *sheet == shown => lines = true,
+                Change::Dimension(sheet) if *sheet == shown => lines = true,
                 Change::Reordered(_) => (self.report)(BindingEvent::Message(REORDERED.into())),
                 Change::Torn(names) => (self.report)(BindingEvent::Message(torn(names))),
                 Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) if *sheet == shown => {
@@ -210,14 +210,14 @@ impl Binding {
             let Range { start, end } = filled.cols;
             let cols = (0..filled.frozen.col.min(start)).chain(start..end.min(sheet.cols().len()));
             // The text of a merged cell is seen even if its first row or column is far away or hidden.
-            let outside = merges.touching(filled.area()).map(|area| (area.first_row, area.first_col));
+            let outside = merges.touching(filled.range()).map(|range| (range.first_row, range.first_col));
             let outside =
                 outside.filter(|(row, col)| !filled.holds(*row, *col) || rows.binary_search(row).is_err());
             rows.iter()
                 .flat_map(|row| cols.clone().map(move |col| Position { row: *row, col }))
                 .filter(|at| !before.holds(at.row, at.col))
                 .chain(outside.map(|(row, col)| Position { row, col }))
-                .filter_map(|at| Some((at, values.look(sheet, sheet.key_at(at.row, at.col)?)?.into())))
+                .filter_map(|at| Some((at, values.render(sheet, sheet.key_at(at.row, at.col)?)?.into())))
                 .collect()
         });
         drop(values);
@@ -242,7 +242,7 @@ impl Binding {
                     let (row, col) = sheet.position(*key)?;
                     used = Position { row: used.row.max(row + 1), col: used.col.max(col + 1) };
                     let drawn = filled.holds(row, col);
-                    drawn.then(|| (Position { row, col }, values.look(sheet, *key).map(Shown::from)))
+                    drawn.then(|| (Position { row, col }, values.render(sheet, *key).map(Shown::from)))
                 };
                 keys.iter().filter_map(place).collect()
             })
@@ -261,6 +261,6 @@ impl Binding {
 }
 
 /// Positions of the lines. Hidden lines, and those with their own size, are the exceptions.
-fn axis(lines: &Lines, size: f64) -> Axis {
+fn axis(lines: &Dimension, size: f64) -> Axis {
     Axis::new(lines.len(), size, lines.sizes())
 }

@@ -10,12 +10,12 @@ impl Binding {
     /// Sum, average and count of the numbers in the selection. Without numbers it is the size of the
     /// selection. For one cell with an error it is the explanation.
     pub(in crate::sheet) fn summary(&self) -> String {
-        let area = self.area();
-        if area.cells() < 2 {
+        let range = self.range();
+        if range.cells() < 2 {
             return self.error_in_words().unwrap_or_default();
         }
-        let size = format!("{} × {}", area.rows(), area.cols());
-        let summary = self.with_sheet(|_, sheet| self.values.borrow().summary(sheet, area));
+        let size = format!("{} × {}", range.rows(), range.cols());
+        let summary = self.with_sheet(|_, sheet| self.values.borrow().summary(sheet, range));
         let Some(summary) = summary.flatten() else {
             return size;
         };

@@ -6,25 +6,20 @@ use gtk::prelude::*;
 use gtk::{gdk, gio};
 use relm4::{adw, gtk};
 use rustidocs_calc::Values;
-use rustidocs_calc::view::filter::{FilterChange, read_limit};
-use rustidocs_calc::view::region::Region;
 use rustidocs_calc::view::sort::SortKey;
-use rustidocs_sheet::action::{Action, LineRange};
+use rustidocs_editor::table_command::{SortBy, TypedCondition};
+use rustidocs_editor::{Operation, Refusal, TableOperation};
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::address::column_name;
-use rustidocs_sheet::{Area, Axis, Condition, Line, Sheet};
+use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
+use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 
-use super::{Binding, BindingEvent};
-use crate::sheet::filter_popover::{self, Chosen, ColumnFilter};
+use super::Binding;
+use crate::sheet::filter_popover::{self, ColumnFilter};
 use crate::sheet::grid::marks::FilterMark;
-use crate::sheet::grid::{GridEvent, LinesEvent, Part, Shown};
+use crate::sheet::grid::{DimensionEvent, Part, Shown};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
-
-/// Sizes that fitting gives a column, pixels.
-const WIDTH_MIN: f64 = 24.0;
-const WIDTH_MAX: f64 = 1_000.0;
-/// Most cells that are measured to fit a column: those with the longest texts.
-const MEASURED_MAX: usize = 50;
 
 type Act = fn(&Rc<Binding>);
 
@@ -32,8 +27,10 @@ type Act = fn(&Rc<Binding>);
 pub(super) const ACTIONS: [(&str, &str, Act); 16] = [
     ("sort-up", "Sort _A to Z", |binding| binding.sort_by_active(false)),
     ("sort-down", "Sort _Z to A", |binding| binding.sort_by_active(true)),
-    ("sort", "_Sort by Several Columns…", |binding| binding.with_table(Binding::ask_sort)),
-    ("filter", "_Filter On or Off", |binding| binding.refilter(FilterChange::Toggle(binding.selection()))),
+    ("sort", "_Sort by Several Columns…", |binding| {
+        binding.with_values(binding.selection(), Binding::ask_sort)
+    }),
+    ("filter", "_Filter On or Off", |binding| binding.toggle_filter()),
     ("insert-rows-below", "Insert Rows _Below", |binding| binding.insert_after(Axis::Row)),
     ("insert-cols-after", "Insert Columns _After", |binding| binding.insert_after(Axis::Col)),
     ("move-up", "Move Rows _Up", |binding| binding.step_lines(Axis::Row, false)),
@@ -42,10 +39,10 @@ pub(super) const ACTIONS: [(&str, &str, Act); 16] = [
     ("move-right", "Move Columns _Right", |binding| binding.step_lines(Axis::Col, true)),
     ("freeze-rows", "Freeze up to This _Row", |binding| binding.freeze(Axis::Row)),
     ("freeze-cols", "Freeze up to This _Column", |binding| binding.freeze(Axis::Col)),
-    ("thaw", "_Unfreeze All", |binding| binding.thaw()),
-    ("fill-down", "Fill _Down", |binding| binding.act(&Action::Fill(binding.area(), Axis::Row))),
-    ("fill-right", "Fill _Right", |binding| binding.act(&Action::Fill(binding.area(), Axis::Col))),
-    ("fit", "Fit _Width", |binding| binding.fit(Axis::Col)),
+    ("unfreeze", "_Unfreeze All", |binding| binding.unfreeze()),
+    ("fill-down", "Fill _Down", |binding| binding.copy_first(Axis::Row)),
+    ("fill-right", "Fill _Right", |binding| binding.copy_first(Axis::Col)),
+    ("fit", "Fit _Width", |binding| binding.fit(DimensionRange::selected(Axis::Col, &binding.selection()))),
 ];
 
 /// Adds the menus of tables to the menu of a part.
@@ -66,7 +63,7 @@ pub(super) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
     if !is_row {
         lines.extend(["insert-cols-after", "move-left", "move-right", "freeze-cols", "fit"]);
     }
-    lines.push("thaw");
+    lines.push("unfreeze");
     let tables = gio::Menu::new();
     tables.append_submenu(Some("_Sort and Filter"), &items(&["sort-up", "sort-down", "sort", "filter"]));
     tables.append_submenu(Some("Move, F_reeze, Fit"), &items(&lines));
@@ -77,145 +74,100 @@ pub(super) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
 }
 
 impl Binding {
-    pub(super) fn lines_event(self: &Rc<Self>, event: LinesEvent) {
+    pub(super) fn lines_event(self: &Rc<Self>, event: DimensionEvent) {
         self.end_typing();
         match event {
-            LinesEvent::FillTo { into, copies } => self.continue_to(into, copies),
-            LinesEvent::FillDown => {
-                let area = self.whole_area();
-                if let Some(last) = self.with_sheet(|_, sheet| sheet.fill_end(area)).flatten() {
-                    let active = Position { row: area.first_row, col: area.first_col };
-                    self.continue_to(
-                        Selection { active, extent: Position { row: last, col: area.last_col } },
-                        false,
-                    );
-                }
+            DimensionEvent::FillTo { into, copies } => {
+                self.run_table(TableOperation::Autofill {
+                    from: self.range_ref(),
+                    into: Some(into.into()),
+                    copies,
+                });
             }
-            LinesEvent::Copy(axis) => self.act(&Action::Fill(self.area(), axis)),
-            LinesEvent::MoveTo(axis, to) => self.move_to(axis, to),
-            LinesEvent::Step { axis, forward } => self.step_lines(axis, forward),
-            LinesEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
-            LinesEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
-            LinesEvent::Fit(Part::RowBorder(row)) => {
-                self.act(&Action::Resize(
-                    LineRange { axis: Axis::Row, at: row, count: 1 },
-                    Axis::Row.usual_size(),
-                ));
+            DimensionEvent::FillDown => {
+                self.run_table(TableOperation::Autofill { from: self.range_ref(), into: None, copies: false })
             }
-            LinesEvent::Fit(Part::ColumnBorder(col)) => self.fit_cols(col, 1),
-            LinesEvent::Fit(_) => {}
-            LinesEvent::Filter => self.refilter(FilterChange::Toggle(self.selection())),
-            LinesEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
+            DimensionEvent::Copy(axis) => self.copy_first(axis),
+            DimensionEvent::MoveTo(axis, to) => {
+                let (range, to) = (self.range_ref(), Some(to.into()));
+                self.run_table(TableOperation::Move { range, axis, to, back: false });
+            }
+            DimensionEvent::Step { axis, forward } => self.step_lines(axis, forward),
+            DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
+            DimensionEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
+            DimensionEvent::Fit(Part::ColumnBorder(at)) => {
+                self.fit(DimensionRange { axis: Axis::Col, at, count: 1 })
+            }
+            DimensionEvent::Fit(row) => self.resize(row, Axis::Row.usual_size()),
+            DimensionEvent::Filter => self.toggle_filter(),
+            DimensionEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
         }
     }
 
     /// Connects the bar of the filter.
     pub(super) fn attach_filter(self: &Rc<Self>) {
-        let change = |change: FilterChange| {
+        let change = |operation: TableOperation| {
             let binding = Rc::downgrade(self);
             move || {
+                let operation = operation.clone();
                 if let Some(binding) = binding.upgrade() {
-                    binding.refilter(change.clone());
+                    binding.run_with_values(binding.selection(), |_| operation);
                 }
             }
         };
-        self.parts.filter.connect(change(FilterChange::Again), change(FilterChange::ShowAll));
+        self.parts.filter.connect(change(TableOperation::Again), change(TableOperation::ShowAll));
+    }
+
+    pub(super) fn run_table(self: &Rc<Self>, operation: TableOperation) {
+        self.run(Operation::Table(operation));
+    }
+
+    /// Carries out an operation when the formulas are computed. It gets the place that `cells` have by then.
+    pub(super) fn run_with_values(
+        self: &Rc<Self>,
+        cells: Selection,
+        operation: impl FnOnce(Selection) -> TableOperation + 'static,
+    ) {
+        self.with_values(cells, |binding, _, cells| binding.run_table(operation(cells)));
+    }
+
+    fn copy_first(self: &Rc<Self>, axis: Axis) {
+        self.run(Operation::Fill { range: self.range_ref(), axis });
     }
 
     fn insert_after(self: &Rc<Self>, axis: Axis) {
-        self.act(&Action::Insert(LineRange::selected(axis, &self.selection()).after()));
-    }
-
-    fn continue_to(self: &Rc<Self>, into: Selection, copies: bool) {
-        self.act(&Action::Continue(self.whole_area(), into.area(), copies));
-        self.parts.grid.select(into);
-    }
-
-    /// The selected cells, with merged ones as a whole. What is filled begins after them.
-    fn whole_area(&self) -> Area {
-        let area = self.area();
-        self.parts.grid.read(|model| model.merges.around(area))
+        self.run_table(TableOperation::InsertAfter { range: self.range_ref(), axis });
     }
 
     fn step_lines(self: &Rc<Self>, axis: Axis, forward: bool) {
-        let lines = LineRange::selected(axis, &self.selection());
-        if let Some(to) = self.with_sheet(|_, sheet| lines.step(sheet, forward)).flatten() {
-            self.move_to(axis, to);
-        }
-    }
-
-    /// Moves the selected lines before this one. The selection goes with them.
-    fn move_to(self: &Rc<Self>, axis: Axis, to: usize) {
-        let selection = self.selection();
-        let lines = LineRange::selected(axis, &selection);
-        if !self.editable.get() || (lines.at..=lines.at + lines.count).contains(&to) {
-            return;
-        }
-        let Some(first) = self.with_sheet(|_, sheet| sheet.lines(axis).at(lines.at)).flatten() else {
-            return;
-        };
-        let shown = self.shown.borrow().clone();
-        self.act_then(&shown, &Action::Move(lines, to), move |binding| {
-            binding.select_moved(axis, lines, first, selection);
-        });
-    }
-
-    /// Selects the cells of lines that were moved. `first` is the first of these lines.
-    fn select_moved(self: &Rc<Self>, axis: Axis, lines: LineRange, first: Line, selection: Selection) {
-        let now = self.with_sheet(|_, sheet| sheet.lines(axis).position(first)).flatten();
-        // If the move was refused, the selection stays too. So it does if the person has selected others, or
-        // types already.
-        let is_same = self.selection() == selection && !self.parts.editor.is_editing();
-        let Some(now) = now.filter(|now| *now != lines.at && is_same) else { return };
-        let place = |at: usize| at - lines.at + now;
-        let moved = |at: Position| match axis {
-            Axis::Row => Position { row: place(at.row), ..at },
-            Axis::Col => Position { col: place(at.col), ..at },
-        };
-        let selection = Selection { active: moved(selection.active), extent: moved(selection.extent) };
-        self.parts.grid.update(|model| model.selection = selection);
-        self.parts.grid.reveal(selection.active);
-        self.grid_event(GridEvent::Selected(selection));
+        self.run_table(TableOperation::Move { range: self.range_ref(), axis, to: None, back: !forward });
     }
 
     pub(super) fn freeze(self: &Rc<Self>, axis: Axis) {
-        let lines = LineRange::selected(axis, &self.selection());
-        self.act(&Action::Freeze(axis, lines.at + lines.count));
+        let lines = DimensionRange::selected(axis, &self.selection());
+        self.run_table(TableOperation::Freeze { axis, count: lines.at + lines.count });
     }
 
-    fn thaw(self: &Rc<Self>) {
-        self.act(&Action::Freeze(Axis::Row, 0));
-        self.act(&Action::Freeze(Axis::Col, 0));
+    fn unfreeze(self: &Rc<Self>) {
+        self.run_table(TableOperation::Freeze { axis: Axis::Row, count: 0 });
+        self.run_table(TableOperation::Freeze { axis: Axis::Col, count: 0 });
     }
 
     // Sorting
 
-    /// Acts on the table of the selected cells, when its values are computed.
-    fn with_table(self: &Rc<Self>, act: impl FnOnce(&Rc<Binding>, &Values, Region, Selection) + 'static) {
-        self.with_values(self.selection(), |binding, values, selection| {
-            match binding.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() {
-                Some(region) => act(binding, values, region, selection),
-                None => (binding.report)(BindingEvent::Message("There is no table here.".into())),
-            }
+    pub(super) fn sort_by_active(self: &Rc<Self>, down: bool) {
+        self.run_with_values(self.selection(), move |cells| {
+            let by = vec![SortBy { col: cells.active.col.into(), down }];
+            TableOperation::Sort { range: cells.into(), by, header: None }
         });
     }
 
-    pub(super) fn sort_by_active(self: &Rc<Self>, descending: bool) {
-        self.with_table(move |binding, values, region, selection| {
-            let col = selection.active.col.clamp(region.area.first_col, region.area.last_col);
-            binding.sort(region, values, &[SortKey { col, descending }]);
-        });
-    }
-
-    fn sort(self: &Rc<Self>, region: Region, values: &Values, keys: &[SortKey]) {
-        let Some(data) = region.data() else { return };
-        let order = self.with_sheet(|_, sheet| values.sorted_rows(sheet, data, keys));
-        self.act(&Action::Arrange(data, order.unwrap_or_default()));
-    }
-
-    fn ask_sort(self: &Rc<Self>, values: &Values, region: Region, selection: Selection) {
+    fn ask_sort(self: &Rc<Self>, values: &Values, selection: Selection) {
+        let Some(region) = self.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() else {
+            return self.refuse(&Refusal::NoTable);
+        };
         let Some(window) = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>() else { return };
-        let Area { first_row, first_col, last_col, .. } = region.area;
+        let CellRange { first_row, first_col, last_col, .. } = region.range;
         let letters: Vec<String> =
             (first_col..=last_col).map(|col| format!("Column {}", column_name(col))).collect();
         let name = |sheet: &Sheet, col: usize| {
@@ -234,8 +186,14 @@ impl Binding {
             SortTable { names, first_col, chosen, header: region.header },
             move |header, keys| {
                 let Some(binding) = binding.upgrade() else { return };
-                binding.with_table(move |binding, values, now, _| {
-                    binding.sort(Region { header, ..now }, values, &keys);
+                let by = keys
+                    .iter()
+                    .map(|&SortKey { col, descending }| SortBy { col: col.into(), down: descending });
+                let (by, header) = (by.collect(), Some(header));
+                binding.run_with_values(binding.selection(), move |cells| TableOperation::Sort {
+                    range: cells.into(),
+                    by,
+                    header,
                 });
             },
         );
@@ -243,50 +201,26 @@ impl Binding {
 
     // The filter
 
-    pub(super) fn refilter(self: &Rc<Self>, change: FilterChange) {
-        let cells = match change {
-            FilterChange::Toggle(selection) => selection,
-            FilterChange::Set(col, ..) => self.cell_in(col),
-            FilterChange::Again | FilterChange::ShowAll => self.selection(),
-        };
-        self.with_values(cells, |binding, values, cells| {
-            let change = match change {
-                FilterChange::Toggle(_) => FilterChange::Toggle(cells),
-                FilterChange::Set(_, condition, for_all) => {
-                    FilterChange::Set(cells.active.col, condition, for_all)
-                }
-                other => other,
-            };
-            binding.change_filter(values, change);
+    fn toggle_filter(self: &Rc<Self>) {
+        self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
+    }
+
+    pub(super) fn set_condition(
+        self: &Rc<Self>,
+        col: usize,
+        condition: Option<TypedCondition>,
+        everybody: bool,
+    ) {
+        self.run_with_values(self.cell_in(col), move |cell| TableOperation::Condition {
+            col: cell.active.col.into(),
+            condition,
+            everybody,
         });
     }
 
     /// The cell of a column in the active row.
     fn cell_in(&self, col: usize) -> Selection {
         Selection::cell(Position { col, ..self.selection().active })
-    }
-
-    fn change_filter(self: &Rc<Self>, values: &Values, change: FilterChange) {
-        let next = self.with_sheet(|_, sheet| values.refilter(sheet, change)).flatten();
-        let Some(next) = next else {
-            return (self.report)(BindingEvent::Message("There is no table here.".into()));
-        };
-        let mut own = self.own_filters.borrow().clone();
-        let action = self.with_sheet(|_, sheet| next.settle(sheet, &mut own)).flatten();
-        if action.is_some() && !self.editable.get() {
-            return (self.report)(BindingEvent::Message(
-                "You may not change the filter for everybody.".into(),
-            ));
-        }
-        self.replica.borrow_mut().set_own_filters(&own);
-        self.own_filters.replace(own);
-        if let Some(action) = action {
-            self.act(&action);
-        }
-        self.show_lines();
-        self.fill(true);
-        self.show_charts();
-        (self.report)(BindingEvent::Changed);
     }
 
     fn open_filter(self: &Rc<Self>, values: &Values, cell: Selection) {
@@ -314,24 +248,16 @@ impl Binding {
         let (x, y, width, height) = self.parts.grid.button_area(Position { row, col });
         let at = gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32);
         let binding = Rc::downgrade(self);
-        filter_popover::open(&self.parts.grid, at, &column, move |chosen, for_all| {
+        filter_popover::open(&self.parts.grid, at, &column, move |condition, for_all| {
             let Some(binding) = binding.upgrade() else { return true };
             let context = *binding.replica.borrow().workbook().input_context();
-            let read = |text: &str| read_limit(text, &context);
-            let condition = match chosen {
-                Chosen::Nothing => Some(None),
-                Chosen::Condition(condition) => Some(Some(condition)),
-                Chosen::Greater(text) => read(&text).map(|number| Some(Condition::Greater(number))),
-                Chosen::Less(text) => read(&text).map(|number| Some(Condition::Less(number))),
-                Chosen::Between(one, other) => {
-                    read(&one).zip(read(&other)).map(|(one, other)| Some(Condition::Between(one, other)))
-                }
-            };
-            let Some(condition) = condition else { return false };
+            if condition.clone().is_some_and(|typed| typed.read(&context).is_err()) {
+                return false;
+            }
             // The column may have moved meanwhile.
             let col = binding.with_sheet(|_, sheet| sheet.cols().position(line?)).flatten();
             let Some(col) = col else { return true };
-            binding.refilter(FilterChange::Set(col, condition, for_all));
+            binding.set_condition(col, condition, for_all);
             true
         });
     }
@@ -366,21 +292,16 @@ impl Binding {
 
     // Sizes
 
-    fn fit(self: &Rc<Self>, axis: Axis) {
-        let lines = LineRange::selected(axis, &self.selection());
-        self.fit_cols(lines.at, lines.count.min(MEASURED_MAX));
-    }
-
     /// Makes columns as wide as their longest texts.
-    fn fit_cols(self: &Rc<Self>, first: usize, count: usize) {
-        for at in first..first + count {
-            let values = self.values.borrow().clone();
-            let longest = self.with_sheet(|_, sheet| values.longest(sheet, at, MEASURED_MAX));
+    fn fit(self: &Rc<Self>, cols: DimensionRange) {
+        let values = self.values.borrow().clone();
+        let measure = |col: usize| {
+            let longest = self.with_sheet(|_, sheet| values.longest(sheet, col, FITTED_CELLS_MAX));
             let widths =
                 longest.into_iter().flatten().map(|look| self.parts.grid.width_for(&Shown::from(look)));
-            let width = widths.fold(0.0, f64::max);
-            let width = if width == 0.0 { Axis::Col.usual_size() } else { width.clamp(WIDTH_MIN, WIDTH_MAX) };
-            self.act(&Action::Resize(LineRange { axis: Axis::Col, at, count: 1 }, width.ceil()));
-        }
+            (col.into(), widths.fold(0.0, f64::max))
+        };
+        let widths = (cols.at..).take(cols.count.min(FITTED_COLS_MAX)).map(measure).collect();
+        self.run_table(TableOperation::Fit { widths });
     }
 }

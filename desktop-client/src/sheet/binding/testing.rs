@@ -7,7 +7,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_calc::Calculator;
+use rustidocs_calc::EvaluatorClient;
 use rustidocs_document::Kind;
 use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Change, Edit, EditError, InputContext, Locale, SheetDocument};
@@ -45,8 +45,8 @@ pub(super) fn at(name: &str) -> Position {
     Position::named(name).expect("a cell")
 }
 
-/// The area between two cells.
-pub(super) fn area(from: &str, to: &str) -> Selection {
+/// The range between two cells.
+pub(super) fn range(from: &str, to: &str) -> Selection {
     Selection { active: at(from), extent: at(to) }
 }
 
@@ -66,12 +66,12 @@ impl Fixture {
         let notes: Rc<RefCell<Vec<BindingEvent>>> = Rc::default();
         let noted = Rc::clone(&notes);
         let replica = SheetReplica::new(ANA).expect("a replica");
-        let calculator = Calculator::spawn(|| {}).expect("a thread");
+        let evaluator = EvaluatorClient::spawn(|| {}).expect("a thread");
         let outgoing = Outgoing::new(handle);
-        let binding = Binding::new(parts, replica, outgoing, Some(calculator), move |note| {
+        let binding = Binding::new(parts, replica, outgoing, Some(evaluator), move |note| {
             noted.borrow_mut().push(note);
         });
-        binding.away.patience.set(TIMEOUT);
+        binding.background.timeout.set(TIMEOUT);
         binding.set_editable(true);
         binding.lay_charts_on(&overlay);
         let ben = SheetDocument::new(BEN).expect("a document");
@@ -133,7 +133,7 @@ impl Fixture {
 
     /// Ana clicks at cells. Returns true if they went into the formula that she types.
     pub(super) fn points(&self, from: &str, to: &str) -> bool {
-        self.binding.point(area(from, to))
+        self.binding.point(range(from, to))
     }
 
     /// Ana ends the edit of a cell.
@@ -173,7 +173,7 @@ impl Fixture {
 
     /// Waits until the formulas are computed, and shows them.
     pub(super) fn computes(&self) {
-        let waited = self.binding.calculator.borrow().as_ref().map(|calculator| calculator.wait(TIMEOUT));
+        let waited = self.binding.evaluator.borrow().as_ref().map(|evaluator| evaluator.wait(TIMEOUT));
         assert!(waited.flatten().is_some(), "formulas are computed");
         self.binding.computed();
     }

@@ -5,8 +5,9 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::Value;
-use rustidocs_sheet::rules::Rule;
-use rustidocs_sheet::{Action, StyleChange};
+use rustidocs_editor::{Operation, Refusal};
+use rustidocs_sheet::action::FontStyle;
+use rustidocs_sheet::{EditError, StyleChange};
 
 use super::{Binding, BindingEvent};
 use crate::sheet::tools::conditions::{self, Asked};
@@ -36,9 +37,13 @@ impl Binding {
 
     pub(super) fn use_tool(self: &Rc<Self>, event: ToolEvent) {
         self.end_typing();
+        let range = self.range_ref();
         match event {
-            ToolEvent::Toggle(font) => self.act(&Action::Toggle(self.selection(), font)),
-            ToolEvent::Format(change) => self.act(&Action::Format(self.area(), change)),
+            ToolEvent::Toggle(FontStyle::Bold) => self.run(Operation::Bold { range }),
+            ToolEvent::Toggle(FontStyle::Italic) => self.run(Operation::Italic { range }),
+            ToolEvent::Toggle(FontStyle::Underline) => self.run(Operation::Underline { range }),
+            ToolEvent::Toggle(FontStyle::Strike) => self.run(Operation::Strike { range }),
+            ToolEvent::Format(change) => self.run(Operation::Format { range, change }),
             ToolEvent::Merge => self.merge(),
             ToolEvent::AskFormat => self.ask_format(),
             ToolEvent::Conditions => self.open_conditions(),
@@ -49,43 +54,38 @@ impl Binding {
 
     /// Merges the selected cells, or splits the active one.
     fn merge(self: &Rc<Self>) {
-        let (area, active) = (self.area(), self.selection().active);
+        let (range, active) = (self.range(), self.selection().active);
         if self.with_sheet(|_, sheet| sheet.merged().at(active).is_some()) == Some(true) {
-            return self.act(&Action::Unmerge(area));
+            return self.run(Operation::Unmerge { range: range.into() });
         }
-        if area.cells() < 2 {
+        if range.cells() < 2 {
             return (self.report)(BindingEvent::Message("Select the cells that become one.".into()));
         }
-        let merge = Action::Merge(area);
-        let lost = self.with_sheet(|_, sheet| merge.empties(sheet)).unwrap_or_default();
-        self.act(&merge);
-        if lost > 0 && self.editable.get() {
-            let what = if lost == 1 { "One cell was".to_owned() } else { format!("{lost} cells were") };
-            let words =
-                format!("{what} emptied, because merged cells have one content. Ctrl+Z brings it back.");
-            (self.report)(BindingEvent::Message(words));
-        }
+        self.run(Operation::Merge { range: range.into() });
     }
 
     fn open_conditions(self: &Rc<Self>) {
         let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
         let rules = self.with_sheet(|_, sheet| conditions::listed(sheet)).unwrap_or_default();
         let binding = Rc::downgrade(self);
-        let (area, sheet) = (self.area(), self.shown.borrow().clone());
-        conditions::open(&window, area, rules, move |asked| {
+        let (range, sheet) = (self.range(), self.shown.borrow().clone());
+        conditions::open(&window, range, rules, move |asked| {
             let binding = binding.upgrade()?;
-            let context = *binding.replica.borrow().workbook().input_context();
-            let action = match asked {
-                Asked::Remove(id) => Action::RemoveRule(id),
-                Asked::Add { test, values, shade } => {
-                    let values: Vec<&str> = values.iter().map(String::as_str).collect();
-                    let rule = Rule::typed(test, &values, shade.style(), &context)?;
-                    Action::AddRule(area, Box::new(rule))
-                }
+            let operation = match asked {
+                Asked::Remove(rule) => Operation::RemoveRule { rule },
+                Asked::Add { test, values, shade } => Operation::AddRule {
+                    range: range.into(),
+                    test,
+                    values: values.into(),
+                    style: shade.style().into(),
+                },
             };
-            binding.act_on(&sheet, &action);
-            // The list needs the result.
-            binding.wait();
+            match binding.run_now(&sheet, operation) {
+                Ok(outcome) => binding.show_outcome(outcome),
+                // The dialog marks its fields.
+                Err(Refusal::Edit(EditError::Condition)) => return None,
+                Err(refusal) => binding.refuse(&refusal),
+            }
             binding.replica.borrow().workbook().sheet(&sheet).map(conditions::listed)
         });
     }
@@ -103,7 +103,8 @@ impl Binding {
             let binding = Rc::clone(self);
             custom::ask(&window, &code, number, locale, move |code| {
                 let code = Some(code).filter(|code| !code.is_empty());
-                binding.act(&Action::Format(binding.area(), StyleChange::Number(code)));
+                binding
+                    .run(Operation::Format { range: binding.range_ref(), change: StyleChange::Number(code) });
             });
         }
     }

@@ -2,7 +2,7 @@
 
 use rustidocs_sheet::StyleChange;
 
-use super::testing::{Fixture, area, at};
+use super::testing::{Fixture, at, range};
 use crate::sheet::grid::GridEvent;
 use crate::sheet::selection::Selection;
 use crate::sheet::tools::ToolEvent;
@@ -14,7 +14,7 @@ fn a_merged_cell_is_one_cell_and_tells_what_it_has_emptied() {
         let mut fixture = Fixture::new();
         fixture.types("A1", "7");
         fixture.types("B1", "x");
-        fixture.selects(area("A1", "B1"));
+        fixture.selects(range("A1", "B1"));
         fixture.does(GridEvent::Tool(ToolEvent::Merge));
         assert!(fixture.told().iter().any(|words| words.starts_with("One cell was emptied")));
         assert_eq!(fixture.text("B1"), "");

@@ -4,12 +4,12 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_calc::view::choices::Fit;
+use rustidocs_editor::{Operation, Refusal};
 use rustidocs_sheet::{CellKey, EditError, SheetId};
 
-use super::away::{NOT_DONE, Places};
+use super::background::{NOT_DONE, Places};
+use super::commands::reason;
 use super::{Binding, BindingEvent};
-use crate::session::notice::sentence;
 use crate::sheet::cell_editor::Outcome;
 use crate::sheet::selection::{Position, Selection, Step};
 
@@ -22,10 +22,6 @@ pub(super) const NO_RIGHT: &str =
 
 /// Told to a person whose cell is gone.
 pub(super) const DELETED: &str = "Somebody deleted this cell while you changed it.";
-
-/// Told to a person who types something that the list of the cell does not have.
-const NOT_LISTED: &str = "This cell takes only what is in its list. Alt+Down opens it.";
-const UNLISTED: &str = "This is not in the list of the cell. It was entered all the same.";
 
 impl Binding {
     /// Begins to edit the active cell. `typed` replaces the cell's content. Without it the person edits the
@@ -131,42 +127,30 @@ impl Binding {
             return true;
         };
         // Edits that still wait are not in `before`.
-        let is_new = is_changed && (typed != before || self.is_away());
+        let is_new = is_changed && (typed != before || self.is_busy());
         if is_new && !self.editable.get() {
             // The cell stays open, so that the person can copy the text.
             self.parts.bar.set_refused(Some(NO_RIGHT));
             (self.report)(BindingEvent::Message(NO_RIGHT.into()));
             return false;
         }
-        let fit = match is_new {
-            true => self.values.borrow().fit(self.replica.borrow().workbook(), &sheet, at, &typed),
-            false => Fit::Listed,
-        };
-        if fit == Fit::Refused {
-            self.parts.bar.set_refused(Some(NOT_LISTED));
-            (self.report)(BindingEvent::Message(NOT_LISTED.into()));
-            return false;
-        }
-        if is_new && self.is_away() && typed.len() < ENTRY_BYTES_MAX {
-            self.store_later(typed, fit == Fit::Unlisted);
+        if is_new && self.is_busy() && typed.len() < ENTRY_BYTES_MAX {
+            self.store_later(typed);
             return true;
         }
         if is_new {
             let edited = match typed.len() {
-                ..ENTRY_BYTES_MAX => self.edit(|document| document.type_into(&sheet, at, &typed)),
-                _ => Err(EditError::TooLarge),
+                ..ENTRY_BYTES_MAX => self.run_now(&sheet, Operation::Type { at: at.into(), text: typed }),
+                _ => Err(EditError::TooLarge.into()),
             };
             match edited {
-                Ok(edit) => {
+                Ok(outcome) => {
                     self.end_edit();
-                    self.finish(edit);
-                    if fit == Fit::Unlisted {
-                        (self.report)(BindingEvent::Message(UNLISTED.into()));
-                    }
+                    self.show_outcome(outcome);
                 }
-                Err(error) => {
-                    self.parts.bar.set_refused(Some(&error.to_string()));
-                    self.refuse(&error);
+                Err(refusal) => {
+                    self.parts.bar.set_refused(Some(&reason(&refusal)));
+                    self.refuse(&refusal);
                     return false;
                 }
             }
@@ -177,7 +161,7 @@ impl Binding {
     }
 
     /// Ends the edit, and stores its text when the document is back.
-    fn store_later(self: &Rc<Self>, typed: String, is_unlisted: bool) {
+    fn store_later(self: &Rc<Self>, typed: String) {
         let Some((sheet, key)) = self.target.borrow().clone() else { return };
         // Only a formula names cells by their positions.
         let places = if typed.trim_start().starts_with('=') { self.all_places() } else { Places::ANY };
@@ -187,36 +171,26 @@ impl Binding {
             let edited = match at {
                 _ if !binding.editable.get() => Err(NOT_DONE.to_owned()),
                 None => Err(DELETED.to_owned()),
-                Some(_) if !binding.are_same(&places) => Err(sentence(&EditError::Moved.to_string())),
+                Some(_) if !binding.are_same(&places) => Err(reason(&EditError::Moved.into())),
                 Some((row, col)) => binding
-                    .edit(|document| document.type_into(&sheet, Position { row, col }, &typed))
+                    .run_now(
+                        &sheet,
+                        Operation::Type { at: Position { row, col }.into(), text: typed.clone() },
+                    )
                     .inspect_err(|error| {
-                        if let EditError::Broken(_) = error {
+                        if let Refusal::Edit(EditError::Broken(_)) = error {
                             (binding.report)(BindingEvent::Failed);
                         }
                     })
-                    .map_err(|error| sentence(&error.to_string())),
+                    .map_err(|error| reason(&error)),
             };
             match edited {
-                Ok(edit) => {
-                    binding.finish(edit);
-                    if is_unlisted {
-                        (binding.report)(BindingEvent::Message(UNLISTED.into()));
-                    }
-                }
+                Ok(outcome) => binding.show_outcome(outcome),
                 // The cell is closed, so the person gets the text back with the reason.
                 Err(why) => (binding.report)(BindingEvent::Message(format!("{why} You typed: {typed}"))),
             }
         });
         self.show_target();
-    }
-
-    /// Tells the person why an edit is refused.
-    pub(super) fn refuse(&self, error: &EditError) {
-        match error {
-            EditError::Broken(_) => (self.report)(BindingEvent::Failed),
-            other => (self.report)(BindingEvent::Message(sentence(&other.to_string()))),
-        }
     }
 
     /// The cell in the formula bar: its sheet, its current position, and its content as typed. `None` if

@@ -1,7 +1,7 @@
 //! Edits of cells while somebody else changes the sheet.
 
 use relm4::gtk::prelude::*;
-use rustidocs_sheet::{Area, Axis, Position};
+use rustidocs_sheet::{Axis, CellRange, Position};
 
 use super::NO_RIGHT;
 use super::testing::{Fixture, at};
@@ -82,8 +82,8 @@ fn an_edit_goes_to_its_cell_wherever_others_move_it() {
         fixture.types("A3", "old");
         fixture.tells();
         fixture.begins("new");
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 2));
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Col, 0, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 2));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Col, 0, 1));
         fixture.hears();
         assert_eq!(fixture.bar(), "new", "what is being typed is not replaced");
         fixture.ends(Outcome::Commit(None));
@@ -100,7 +100,7 @@ fn an_edit_of_a_cell_that_others_delete_meanwhile_is_dropped() {
         fixture.types("A3", "old");
         fixture.tells();
         fixture.begins("new");
-        fixture.ben_does(|document, sheet| document.delete_lines(sheet, Axis::Row, 2, 1));
+        fixture.ben_does(|document, sheet| document.delete_dimension(sheet, Axis::Row, 2, 1));
         fixture.hears();
         fixture.ends(Outcome::Commit(None));
         assert_eq!((fixture.tells().0, fixture.text("A3")), (0, String::new()));
@@ -140,7 +140,7 @@ fn an_edit_that_changes_nothing_leaves_what_others_typed_meanwhile() {
         assert_eq!((fixture.text("A1"), fixture.tells().0), ("7".into(), 0));
 
         fixture.does(GridEvent::Edit(None));
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
         fixture.ends(Outcome::Commit(None));
         assert_eq!((fixture.tells().0, fixture.bens("A4")), (0, "=A2*2".into()));
@@ -165,7 +165,7 @@ fn a_formula_that_is_being_typed_goes_on_pointing_at_the_same_cells() {
         fixture.selects(Selection::cell(at("A5")));
         fixture.does(GridEvent::Edit(None));
         fixture.types_on("+SUM(A2,\"a");
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 9));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 9));
         fixture.hears();
         assert_eq!(fixture.bar(), "=A10*2+SUM(A11,\"a");
         fixture.types_on("\")");
@@ -176,7 +176,7 @@ fn a_formula_that_is_being_typed_goes_on_pointing_at_the_same_cells() {
         fixture.selects(Selection::cell(at("C1")));
         fixture.begins("=");
         assert!(fixture.points("A9", "A9"));
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 2, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 2, 1));
         fixture.hears();
         assert_eq!(fixture.bar(), "=A10");
         fixture.ends(Outcome::Arrow { way: Direction::Down, extend: false });
@@ -193,7 +193,7 @@ fn the_formula_bar_follows_what_others_do_to_the_active_cell() {
         fixture.hears();
         fixture.computes();
         assert_eq!((fixture.bar(), fixture.text("B2")), ("=1+1".into(), "2".into()));
-        fixture.ben_does(|document, sheet| document.insert_lines(sheet, Axis::Row, 0, 1));
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
         assert_eq!(fixture.bar(), "", "another cell stands here now");
         fixture.selects(Selection::cell(at("B3")));
@@ -217,7 +217,7 @@ fn formulas_show_values_and_errors_as_every_spreadsheet_does() {
         assert!(fixture.drawn("A2").is_some_and(|shown| !shown.error));
         // Somebody deletes the row to which a formula refers.
         fixture.tells();
-        fixture.ben_does(|document, sheet| document.delete_lines(sheet, Axis::Row, 0, 1));
+        fixture.ben_does(|document, sheet| document.delete_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
         fixture.computes();
         assert_eq!((fixture.text("A1"), fixture.text("A3")), ("#REF!".into(), "#CIRC!".into()));
@@ -315,7 +315,7 @@ fn undo_takes_back_ones_own_cells_only() {
 fn cells_far_away_are_drawn_when_they_are_scrolled_to() {
     on_display(|| {
         let mut fixture = Fixture::new();
-        let all = Area::between(Position { row: 0, col: 0 }, Position { row: 99, col: 0 });
+        let all = CellRange::between(Position { row: 0, col: 0 }, Position { row: 99, col: 0 });
         let typed: Vec<(Position, String)> =
             all.positions().map(|at| (at, format!("row {}", at.row))).collect();
         let typed: Vec<(Position, &str)> = typed.iter().map(|(at, text)| (*at, &text[..])).collect();

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use gtk::glib;
 use relm4::gtk;
-use rustidocs_calc::Values;
+use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::people::presence::SheetCursor;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
-use super::away::{MOVED, Places};
+use super::background::{MOVED, Places};
 use super::{Binding, BindingEvent};
 use crate::sheet::selection::Selection;
 
-/// Time between two looks at the calculator.
+/// Time between two looks at the evaluator.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 const TOO_SLOW: &str = "Formulas are still being computed. Try again in a moment.";
@@ -49,10 +49,15 @@ impl Binding {
         }
     }
 
+    /// The newest values. Those that are drawn may be a moment behind.
+    pub(super) fn latest_values(&self) -> Arc<Values> {
+        self.evaluator.borrow().as_ref().map_or_else(Arc::default, EvaluatorClient::values)
+    }
+
     /// The values of all formulas, if they include every edit.
     fn settled_values(&self) -> Option<Arc<Values>> {
-        let calculator = self.calculator.borrow();
-        calculator.as_ref().map_or_else(|| Some(Arc::default()), |one| one.wait(Duration::ZERO))
+        let evaluator = self.evaluator.borrow();
+        evaluator.as_ref().map_or_else(|| Some(Arc::default()), |one| one.wait(Duration::ZERO))
     }
 }
 

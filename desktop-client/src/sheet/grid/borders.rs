@@ -5,7 +5,7 @@ use std::ops::Range;
 use relm4::gtk;
 use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
-use rustidocs_sheet::Area;
+use rustidocs_sheet::CellRange;
 
 use super::draw::{Colors, Frame, fill, letters};
 use super::model::BorderLine;
@@ -24,14 +24,14 @@ impl Frame<'_> {
     ) {
         let context = widget.pango_context();
         let model = self.model;
-        for area in self.merges(rows, cols) {
-            let (x, y, width, height) = self.pixels(area);
-            let shown = model.cells.get(&Position { row: area.first_row, col: area.first_col });
+        for range in self.merges(rows, cols) {
+            let (x, y, width, height) = self.pixels(range);
+            let shown = model.cells.get(&Position { row: range.first_row, col: range.first_col });
             let color = shown.and_then(|shown| shown.fill).unwrap_or(colors.base);
             fill(snapshot, &color, x, y, width - 1.0, height - 1.0);
             if let Some(shown) = shown {
-                let (x, y) = (self.x(area.first_col), self.y(area.first_row));
-                let (width, height) = (self.x(area.last_col + 1) - x, self.y(area.last_row + 1) - y);
+                let (x, y) = (self.x(range.first_col), self.y(range.first_row));
+                let (width, height) = (self.x(range.last_col + 1) - x, self.y(range.last_row + 1) - y);
                 self.text(&context, snapshot, shown, &letters(shown, colors), (x, y, width, height));
             }
         }
@@ -46,17 +46,18 @@ impl Frame<'_> {
         cols: &Range<usize>,
     ) {
         let merges = self.merges(rows, cols);
-        let first = |area: &Area| Position { row: area.first_row, col: area.first_col };
+        let first = |range: &CellRange| Position { row: range.first_row, col: range.first_col };
         let seen = self.model.rows.seen(rows.clone());
         let single = seen.flat_map(|row| cols.clone().map(move |col| Position { row, col }));
-        let single =
-            single.map(Area::cell).filter(|cell| !merges.iter().any(|area| first(area) == first(cell)));
-        for area in single.chain(merges.iter().copied()) {
-            let Some(shown) = self.model.cells.get(&first(&area)) else { continue };
+        let single = single
+            .map(CellRange::cell)
+            .filter(|cell| !merges.iter().any(|range| first(range) == first(cell)));
+        for range in single.chain(merges.iter().copied()) {
+            let Some(shown) = self.model.cells.get(&first(&range)) else { continue };
             if shown.borders == [None; 4] {
                 continue;
             }
-            let (x, y, width, height) = self.pixels(area);
+            let (x, y, width, height) = self.pixels(range);
             let [top, right, bottom, left] =
                 shown.borders.map(|border| border.map(|(line, color)| (line, color.unwrap_or(colors.text))));
             // Each line lies on the line of the grid between two cells.
@@ -81,12 +82,12 @@ impl Frame<'_> {
         }
     }
 
-    /// The merged areas among these lines.
-    pub(super) fn merges(&self, rows: &Range<usize>, cols: &Range<usize>) -> Vec<Area> {
+    /// The merged ranges among these lines.
+    pub(super) fn merges(&self, rows: &Range<usize>, cols: &Range<usize>) -> Vec<CellRange> {
         let (Some(last_row), Some(last_col)) = (rows.end.checked_sub(1), cols.end.checked_sub(1)) else {
             return Vec::new();
         };
-        let seen = Area { first_row: rows.start, first_col: cols.start, last_row, last_col };
+        let seen = CellRange { first_row: rows.start, first_col: cols.start, last_row, last_col };
         self.model.merges.touching(seen).collect()
     }
 }

@@ -7,7 +7,7 @@ use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, graphene};
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::address::column_name;
-use rustidocs_sheet::{Area, format};
+use rustidocs_sheet::{CellRange, format};
 
 use super::layouts::{Layouts, NATURAL, header};
 use super::marks::BUTTON;
@@ -168,13 +168,13 @@ impl Frame<'_> {
         const SIZE: f64 = 7.0;
         let model = self.model;
         if !model.is_whole(sheet::Axis::Row) && !model.is_whole(sheet::Axis::Col) {
-            let (x, y, width, height) = self.area(&model.selection);
+            let (x, y, width, height) = self.range(&model.selection);
             let (right, bottom) = (x + width - 5.0, y + height - 5.0);
             fill(snapshot, &colors.base, right - 1.0, bottom - 1.0, SIZE + 2.0, SIZE + 2.0);
             fill(snapshot, &colors.accent, right, bottom, SIZE, SIZE);
         }
         if let Some(filling) = &model.marks.filling {
-            let (x, y, width, height) = self.area(filling);
+            let (x, y, width, height) = self.range(filling);
             outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
         match model.marks.dropping {
@@ -219,7 +219,7 @@ impl Frame<'_> {
         let context = widget.pango_context();
         let model = self.model;
         let merges = self.merges(rows, cols);
-        let is_merged = |at: Position| merges.iter().any(|area| area.contains((at.row, at.col)));
+        let is_merged = |at: Position| merges.iter().any(|range| range.contains((at.row, at.col)));
         for row in model.rows.seen(rows.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
             for col in cols.clone() {
@@ -313,26 +313,26 @@ impl Frame<'_> {
     }
 
     /// The rectangle of a selection in pixels: x, y, width, height. Merged cells are inside it as a whole.
-    fn area(&self, selection: &Selection) -> (f64, f64, f64, f64) {
-        self.pixels(self.model.merges.around(selection.area()))
+    fn range(&self, selection: &Selection) -> (f64, f64, f64, f64) {
+        self.pixels(self.model.merges.around(selection.range()))
     }
 
-    /// The rectangle of an area in pixels. Parts far outside the widget are cut off, because a column is
+    /// The rectangle of a range in pixels. Parts far outside the widget are cut off, because a column is
     /// longer than renderers can count.
-    pub(super) fn pixels(&self, area: Area) -> (f64, f64, f64, f64) {
+    pub(super) fn pixels(&self, range: CellRange) -> (f64, f64, f64, f64) {
         const OUTSIDE: f64 = 8.0;
         let across = |pixels: f64| pixels.clamp(-OUTSIDE, self.width + OUTSIDE);
         let down = |pixels: f64| pixels.clamp(-OUTSIDE, self.height + OUTSIDE);
-        let (x, y) = (across(self.x(area.first_col)), down(self.y(area.first_row)));
-        let end = (self.x(area.last_col + 1), self.y(area.last_row + 1));
+        let (x, y) = (across(self.x(range.first_col)), down(self.y(range.first_row)));
+        let end = (self.x(range.last_col + 1), self.y(range.last_row + 1));
         (x, y, across(end.0) - x, down(end.1) - y)
     }
 
     fn selection(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
         let selection = &self.model.selection;
-        let (x, y, width, height) = self.area(selection);
+        let (x, y, width, height) = self.range(selection);
         if !selection.is_single() {
-            let (ax, ay, awidth, aheight) = self.area(&Selection::cell(selection.active));
+            let (ax, ay, awidth, aheight) = self.range(&Selection::cell(selection.active));
             let veil = with_alpha(&colors.accent, 0.14);
             // The active cell stays clear. So four parts are filled: above, below, left and right of it.
             fill(snapshot, &veil, x, y, width, ay - y);
@@ -345,7 +345,7 @@ impl Frame<'_> {
 
     /// Draws the visible part of a dashed frame.
     fn dashes(&self, snapshot: &gtk::Snapshot, color: &gdk::RGBA, cells: &Selection) {
-        let (x, y, width, height) = self.area(&cells.clamped(self.model.size()));
+        let (x, y, width, height) = self.range(&cells.clamped(self.model.size()));
         let along = |from: f64, length: f64, seen: f64| {
             let end = (from + length).min(seen);
             std::iter::successors(Some(from.max(0.0)), |at| Some(at + 2.0 * DASH))
@@ -365,7 +365,7 @@ impl Frame<'_> {
         let context = widget.pango_context();
         let model = self.model;
         for peer in &model.peers {
-            let (x, y, width, height) = self.area(&peer.selection.clamped(model.size()));
+            let (x, y, width, height) = self.range(&peer.selection.clamped(model.size()));
             if !peer.selection.is_single() {
                 fill(snapshot, &with_alpha(&peer.color, 0.10), x, y, width, height);
             }
@@ -391,7 +391,7 @@ impl Frame<'_> {
 
     fn col_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
         let context = widget.pango_context();
-        let selected = self.model.merges.around(self.model.selection.area());
+        let selected = self.model.merges.around(self.model.selection.range());
         let chosen = mixed(&colors.header, &colors.accent, 0.25);
 
         snapshot.push_clip(&rectangle(pane.start, 0.0, pane.length, HEADER_HEIGHT));
@@ -413,7 +413,7 @@ impl Frame<'_> {
     fn row_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
         let (context, model) = (widget.pango_context(), self.model);
         let (left, start) = (model.header_width(), model.marks.groups_width());
-        let selected = model.merges.around(model.selection.area());
+        let selected = model.merges.around(model.selection.range());
         let chosen = mixed(&colors.header, &colors.accent, 0.25);
         snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
         fill(snapshot, &colors.header, 0.0, pane.start, left, pane.length);

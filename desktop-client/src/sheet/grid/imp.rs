@@ -8,7 +8,7 @@ use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet as sheet;
-use rustidocs_sheet::Area;
+use rustidocs_sheet::CellRange;
 
 use super::draw::Frame;
 use super::layouts::Layouts;
@@ -281,13 +281,13 @@ impl Grid {
     pub(super) fn cell_area(&self, at: Position) -> (f64, f64, f64, f64) {
         let model = self.model.borrow();
         let (x, y) = self.scroll();
-        let area = model.merges.at(at).unwrap_or(Area::cell(at));
-        let (left, top) = (model.cols.offset(area.first_col), model.rows.offset(area.first_row));
+        let range = model.merges.at(at).unwrap_or(CellRange::cell(at));
+        let (left, top) = (model.cols.offset(range.first_col), model.rows.offset(range.first_row));
         (
-            model.header_width() + left - model.scroll_of(sheet::Axis::Col, area.first_col, x),
-            HEADER_HEIGHT + top - model.scroll_of(sheet::Axis::Row, area.first_row, y),
-            model.cols.offset(area.last_col + 1) - left,
-            model.rows.offset(area.last_row + 1) - top,
+            model.header_width() + left - model.scroll_of(sheet::Axis::Col, range.first_col, x),
+            HEADER_HEIGHT + top - model.scroll_of(sheet::Axis::Row, range.first_row, y),
+            model.cols.offset(range.last_col + 1) - left,
+            model.rows.offset(range.last_row + 1) - top,
         )
     }
 }

@@ -9,7 +9,7 @@ use rustidocs_sheet::Axis;
 
 use super::hit::{Part, part_at};
 use super::model::{Model, ROW_HEIGHT};
-use super::{Grid, GridEvent, LinesEvent, marks};
+use super::{DimensionEvent, Grid, GridEvent, marks};
 use crate::sheet::selection::{Direction, Position, Selection, Step};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::types;
@@ -29,7 +29,7 @@ pub(super) enum Drag {
     /// Moves the selected lines. It began at this header.
     Move(Part),
     /// Selects lines, from the header of this one on.
-    Lines(Part),
+    Dimension(Part),
     /// Changes the size of a row or column. The number is its size before the drag, pixels.
     Resize(Part, f64),
 }
@@ -174,7 +174,7 @@ fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
     let group = grid.read(|model| model.group_button_at(x, y, scroll));
     if let Some(event) = group.filter(|_| button == gtk::gdk::BUTTON_PRIMARY) {
         grid.imp().drag.replace(Drag::None);
-        return grid.imp().report(GridEvent::Lines(event));
+        return grid.imp().report(GridEvent::Dimension(event));
     }
     if button == gtk::gdk::BUTTON_PRIMARY && took_handle(grid, part, count, shift, x, y) {
         return;
@@ -200,7 +200,9 @@ fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
 fn took_handle(grid: &Grid, part: Option<Part>, count: i32, shift: bool, x: f64, y: f64) -> bool {
     let scroll = grid.imp().scroll();
     let event = match part {
-        Some(border @ (Part::ColumnBorder(_) | Part::RowBorder(_))) if count == 2 => LinesEvent::Fit(border),
+        Some(border @ (Part::ColumnBorder(_) | Part::RowBorder(_))) if count == 2 => {
+            DimensionEvent::Fit(border)
+        }
         Some(header @ (Part::Column(_) | Part::Row(_))) if count == 1 && !shift => {
             let is_selected = grid.read(|model| match header {
                 _ if model.is_whole(Axis::Col) == model.is_whole(Axis::Row) => false,
@@ -208,13 +210,13 @@ fn took_handle(grid: &Grid, part: Option<Part>, count: i32, shift: bool, x: f64,
                 Part::Row(row) => model.is_whole(Axis::Row) && model.selection.rows().contains(&row),
                 _ => false,
             });
-            grid.imp().drag.replace(if is_selected { Drag::Move(header) } else { Drag::Lines(header) });
+            grid.imp().drag.replace(if is_selected { Drag::Move(header) } else { Drag::Dimension(header) });
             return is_selected;
         }
         Some(Part::Cell(_)) => match grid.read(|model| model.button_at(x, y, scroll)) {
-            Some(col) => LinesEvent::OpenFilter(col),
+            Some(col) => DimensionEvent::OpenFilter(col),
             None if !grid.read(|model| model.handle_at(x, y, scroll)) => return false,
-            None if count == 2 => LinesEvent::FillDown,
+            None if count == 2 => DimensionEvent::FillDown,
             None => {
                 grid.imp().drag.replace(Drag::Fill);
                 return true;
@@ -223,7 +225,7 @@ fn took_handle(grid: &Grid, part: Option<Part>, count: i32, shift: bool, x: f64,
         _ => return false,
     };
     grid.imp().drag.replace(Drag::None);
-    grid.imp().report(GridEvent::Lines(event));
+    grid.imp().report(GridEvent::Dimension(event));
     true
 }
 
@@ -233,8 +235,8 @@ fn end_drag(grid: &Grid, copies: bool) {
     let (filling, dropping) = grid.read(|model| (model.marks.filling, model.marks.dropping));
     grid.preview(None, None);
     let event = match (drag, filling, dropping) {
-        (Drag::Fill, Some(into), _) => LinesEvent::FillTo { into, copies },
-        (Drag::Move(_), _, Some((axis, to))) => LinesEvent::MoveTo(axis, to),
+        (Drag::Fill, Some(into), _) => DimensionEvent::FillTo { into, copies },
+        (Drag::Move(_), _, Some((axis, to))) => DimensionEvent::MoveTo(axis, to),
         (Drag::Move(header), _, None) => {
             // It was a click.
             if let Some(selection) = grid.read(|model| selection_of(model, header)) {
@@ -244,7 +246,7 @@ fn end_drag(grid: &Grid, copies: bool) {
         }
         _ => return,
     };
-    grid.imp().report(GridEvent::Lines(event));
+    grid.imp().report(GridEvent::Dimension(event));
 }
 
 /// Returns true if a formula that is being typed takes these cells.
@@ -270,7 +272,7 @@ fn begin_drag(grid: &Grid, x: f64, y: f64) {
             Drag::Resize(border, grid.read(|model| model.cols.size(col)))
         }
         Some(border @ Part::RowBorder(row)) => Drag::Resize(border, grid.read(|model| model.rows.size(row))),
-        _ if matches!(began, Drag::Point(_) | Drag::Fill | Drag::Move(_) | Drag::Lines(_)) => began,
+        _ if matches!(began, Drag::Point(_) | Drag::Fill | Drag::Move(_) | Drag::Dimension(_)) => began,
         Some(Part::Cell(_)) => Drag::Select,
         _ => Drag::None,
     };
@@ -295,7 +297,7 @@ fn dragged(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
                 grid.preview(None, to.map(|to| (axis, to)));
             }
         }
-        Drag::Lines(header) => {
+        Drag::Dimension(header) => {
             let (from, to) = grid.read(|model| {
                 let to = match (header, part_at(model, x, y, grid.imp().scroll())) {
                     (Part::Column(_), Some(Part::Column(col) | Part::ColumnBorder(col))) => Part::Column(col),

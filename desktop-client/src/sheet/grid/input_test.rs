@@ -46,7 +46,7 @@ fn keys_mean_what_they_mean_in_every_spreadsheet() {
             (Key::F11, shift, GridEvent::NewSheet),
             (Key::Down, control | shift, jump),
             (Key::Page_Down, control, GridEvent::OtherSheet(1)),
-            (Key::L, control | shift, GridEvent::Lines(LinesEvent::Filter)),
+            (Key::L, control | shift, GridEvent::Dimension(DimensionEvent::Filter)),
         ] {
             assert!(!formats(&grid, key, 0, modifiers) && pressed(&grid, key, modifiers), "{key:?}");
             assert_eq!(said.borrow_mut().pop(), Some(event), "{key:?}");
@@ -57,7 +57,7 @@ fn keys_mean_what_they_mean_in_every_spreadsheet() {
         assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Choose));
         let selection = grid.read(|model| model.selection);
         assert!(pressed(&grid, Key::space, shift) && pressed(&grid, Key::Down, ModifierType::ALT_MASK));
-        let step = GridEvent::Lines(LinesEvent::Step { axis: sheet::Axis::Row, forward: true });
+        let step = GridEvent::Dimension(DimensionEvent::Step { axis: sheet::Axis::Row, forward: true });
         assert_eq!(said.borrow_mut().pop(), Some(step));
         grid.select(selection);
         said.borrow_mut().clear();

@@ -8,8 +8,8 @@ use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet as sheet;
-use rustidocs_sheet::Area;
-use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::CellRange;
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::outline::Group;
 
 use super::hit::{Part, part_at};
@@ -72,7 +72,7 @@ impl Marks {
 
 /// Actions on rows and columns, and on the cells in them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LinesEvent {
+pub enum DimensionEvent {
     /// Continues the selected cells up to the corner of this selection.
     FillTo {
         /// The selected cells together with those that are filled.
@@ -96,7 +96,7 @@ pub enum LinesEvent {
     /// Groups the selected lines if true, else takes them out of a group.
     Group(bool),
     /// Collapses a group if true, else expands it. Without lines, it is the group of the selected ones.
-    Collapse(Option<LineRange>, bool),
+    Collapse(Option<DimensionRange>, bool),
     /// Fits the size of a line to its content.
     Fit(Part),
     /// Starts or ends a filter.
@@ -113,16 +113,16 @@ pub(super) fn key(grid: &Grid, key: Key, modifiers: ModifierType) -> Option<Grid
         is_held(ModifierType::CONTROL_MASK),
         is_held(ModifierType::SHIFT_MASK),
     );
-    let step = |axis, forward| Some(GridEvent::Lines(LinesEvent::Step { axis, forward }));
+    let step = |axis, forward| Some(GridEvent::Dimension(DimensionEvent::Step { axis, forward }));
     let is_whole = |axis| grid.read(|model| model.is_whole(axis));
     let active = grid.read(|model| model.selection.active);
     match key {
         _ if alt && control => None,
         Key::Left | Key::Right if alt && shift => {
-            Some(GridEvent::Lines(LinesEvent::Group(key == Key::Right)))
+            Some(GridEvent::Dimension(DimensionEvent::Group(key == Key::Right)))
         }
         Key::Up | Key::Down if alt && shift => {
-            Some(GridEvent::Lines(LinesEvent::Collapse(None, key == Key::Up)))
+            Some(GridEvent::Dimension(DimensionEvent::Collapse(None, key == Key::Up)))
         }
         // Only whole lines move. In a cell, the same keys open its list, and people also press them where
         // there is none.
@@ -131,12 +131,12 @@ pub(super) fn key(grid: &Grid, key: Key, modifiers: ModifierType) -> Option<Grid
             step(sheet::Axis::Col, key == Key::Right)
         }
         Key::Down if alt && grid.read(|model| model.has_button(active)) => {
-            Some(GridEvent::Lines(LinesEvent::OpenFilter(active.col)))
+            Some(GridEvent::Dimension(DimensionEvent::OpenFilter(active.col)))
         }
         Key::Down if alt && grid.read(|model| model.choosable) => Some(GridEvent::Choose),
-        Key::l | Key::L if control && shift => Some(GridEvent::Lines(LinesEvent::Filter)),
-        Key::d | Key::D if control => Some(GridEvent::Lines(LinesEvent::Copy(sheet::Axis::Row))),
-        Key::r | Key::R if control => Some(GridEvent::Lines(LinesEvent::Copy(sheet::Axis::Col))),
+        Key::l | Key::L if control && shift => Some(GridEvent::Dimension(DimensionEvent::Filter)),
+        Key::d | Key::D if control => Some(GridEvent::Dimension(DimensionEvent::Copy(sheet::Axis::Row))),
+        Key::r | Key::R if control => Some(GridEvent::Dimension(DimensionEvent::Copy(sheet::Axis::Col))),
         _ => None,
     }
 }
@@ -181,7 +181,7 @@ impl Model {
             return false;
         }
         // Of merged cells, it is the last corner.
-        let Area { last_row: row, last_col: col, .. } = self.merges.around(self.selection.area());
+        let CellRange { last_row: row, last_col: col, .. } = self.merges.around(self.selection.range());
         let (left, top) = self.pane_start(Position { row, col });
         if x < left || y < top {
             // Frozen lines hide the cell.
@@ -195,7 +195,8 @@ impl Model {
 
     /// The selection that is filled when the handle is dragged to a cell. It grows in one direction.
     pub(super) fn filled_to(&self, to: Position) -> Selection {
-        let Area { first_row, first_col, last_row, last_col } = self.merges.around(self.selection.area());
+        let CellRange { first_row, first_col, last_row, last_col } =
+            self.merges.around(self.selection.range());
         let beyond =
             |first: usize, last: usize, at: usize| at.saturating_sub(last).max(first.saturating_sub(at));
         let (down, across) = (beyond(first_row, last_row, to.row), beyond(first_col, last_col, to.col));

@@ -28,10 +28,9 @@ pub mod model;
 mod panes;
 
 pub use hit::Part;
-pub use marks::LinesEvent;
-pub use model::{Align, Model, Number, Peer, Shown};
-
+pub use marks::DimensionEvent;
 use model::ARROW_WIDTH;
+pub use model::{Align, Model, Number, Peer, Shown};
 
 use super::selection::{Direction, Position, Selection, Step};
 use super::tools::ToolEvent;
@@ -94,7 +93,7 @@ pub enum GridEvent {
     /// Shows another sheet: the next (`1`) or the previous (`-1`).
     OtherSheet(i32),
     /// Acts on rows and columns, or fills cells.
-    Lines(LinesEvent),
+    Dimension(DimensionEvent),
 }
 
 glib::wrapper! {
@@ -203,7 +202,7 @@ impl Grid {
         self.read(|model| model.pane_start(at))
     }
 
-    /// The area of a cell in this widget, pixels: x, y, width, height.
+    /// The rectangle of a cell in this widget, pixels: x, y, width, height.
     pub fn cell_area(&self, at: Position) -> (f64, f64, f64, f64) {
         self.imp().cell_area(at)
     }

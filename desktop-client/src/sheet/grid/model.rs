@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
 use relm4::gtk::gdk;
-use rustidocs_calc::Look;
-pub use rustidocs_calc::view::look::Number;
+use rustidocs_calc::RenderedCell;
+pub use rustidocs_calc::view::rendered::Number;
 pub use rustidocs_sheet::style::{Align, BorderLine, VerticalAlign};
 use rustidocs_sheet::style::{Border, Borders};
 use rustidocs_sheet::{self as sheet, Locale, Merges};
@@ -54,8 +54,8 @@ pub struct Shown {
     pub borders: [Option<(BorderLine, Option<gdk::RGBA>)>; 4],
 }
 
-impl From<Look> for Shown {
-    fn from(look: Look) -> Shown {
+impl From<RenderedCell> for Shown {
+    fn from(look: RenderedCell) -> Shown {
         let color = |text: Option<String>| text.and_then(|text| gdk::RGBA::parse(text).ok());
         let line = |border: Option<Border>| border.map(|border| (border.line, color(border.color)));
         let Borders { top, right, bottom, left } = look.borders;
@@ -101,7 +101,7 @@ pub struct Model {
     pub cols: Axis,
     /// The cells that are not empty, at least those of the viewport.
     pub cells: HashMap<Position, Shown>,
-    /// The merged areas. The first cell of each is as large as the area.
+    /// The merged ranges. The first cell of each is as large as the range.
     pub merges: Merges,
     /// Number of rows and columns up to the last filled cell. The scroll bars span these and a little more.
     pub used: Position,

@@ -7,7 +7,7 @@ use adw::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_sheet::palette::{Shade, palette};
 use rustidocs_sheet::rules::{StoredRule, Test};
-use rustidocs_sheet::{Area, Position, Sheet};
+use rustidocs_sheet::{CellRange, Position, Sheet};
 
 use super::icons::swatch;
 use super::menus::color;
@@ -49,7 +49,7 @@ pub fn listed(sheet: &Sheet) -> Vec<Listed> {
         id: stored.id.to_string(),
         words: format!(
             "{}: {} {}",
-            span(stored.area),
+            span(stored.range),
             name(stored.rule.test).to_lowercase(),
             stored.shown_values(sheet).join(" and ")
         ),
@@ -61,7 +61,7 @@ pub fn listed(sheet: &Sheet) -> Vec<Listed> {
 /// Opens the dialog. `ask` returns the new list, or `None` if a value of the condition is missing or wrong.
 pub fn open(
     window: &gtk::Window,
-    area: Area,
+    range: CellRange,
     rules: Vec<Listed>,
     ask: impl Fn(Asked) -> Option<Vec<Listed>> + 'static,
 ) {
@@ -78,7 +78,7 @@ pub fn open(
         .transient_for(window)
         .modal(true)
         .heading("Conditional Formats")
-        .body(format!("A new rule is for the selected cells: {}.", span(area)))
+        .body(format!("A new rule is for the selected cells: {}.", span(range)))
         .extra_child(&content)
         .close_response("close")
         .build();
@@ -195,8 +195,8 @@ fn name(test: Test) -> &'static str {
     }
 }
 
-fn span(area: Area) -> String {
-    let first = Position { row: area.first_row, col: area.first_col }.name();
-    let last = Position { row: area.last_row, col: area.last_col }.name();
+fn span(range: CellRange) -> String {
+    let first = Position { row: range.first_row, col: range.first_col }.name();
+    let last = Position { row: range.last_row, col: range.last_col }.name();
     if first == last { first } else { format!("{first}:{last}") }
 }

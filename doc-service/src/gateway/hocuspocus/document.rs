@@ -15,7 +15,7 @@ use shared::rt::time::{Duration, Instant, sleep};
 use tokio::sync::{mpsc, oneshot};
 
 use super::message;
-use crate::auth::Standing;
+use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::directory::Membership;
 use crate::gateway::connection::{Connection, Output};
@@ -66,7 +66,7 @@ pub(super) struct Document {
 }
 
 /// The right of the client, and its place in the room of the document.
-type Joined = (Standing, QuotaPermit, Membership, Outbox);
+type Joined = (Authorization, QuotaPermit, Membership, Outbox);
 
 impl Document {
     /// Serves the document until the client leaves it, or is told why it cannot have it.
@@ -102,10 +102,10 @@ impl Document {
                 if !entered.as_ref().is_err_and(CloseReason::is_final) {
                     self.checking = None;
                 }
-                let (standing, permit) = entered?;
+                let (authorization, permit) = entered?;
                 let outbox = Outbox::to(received);
-                let member = service.directory.join(standing.document(), outbox.clone(), true).await?;
-                Ok((standing, permit, member, outbox))
+                let member = service.directory.join(authorization.document(), outbox.clone(), true).await?;
+                Ok((authorization, permit, member, outbox))
             });
             let joined: Result<Joined, CloseReason> = loop {
                 tokio::select! {
@@ -132,14 +132,14 @@ impl Document {
 
     /// Relays until the client leaves, or must leave for the returned reason.
     async fn relay(&mut self, joined: Joined) -> Option<CloseReason> {
-        let (mut standing, mut permit, member, outbox) = joined;
-        self.service.metrics.clients.up();
-        self.service.metrics.clients_total.add(1);
+        let (mut authorization, mut permit, member, outbox) = joined;
+        self.service.metrics.clients.inc();
+        self.service.metrics.connections_total.inc();
         if !self.is_syncing {
             // The client does not ask for the content.
             member.ask(Question::Missing(StateVector::new())).await;
         }
-        let mut connection = Connection::new(standing.rights(), None, Instant::now());
+        let mut connection = Connection::new(authorization.rights(), None, Instant::now());
         let mut writing = pin!(write(
             self.key.clone(),
             outbox.clone(),
@@ -147,27 +147,27 @@ impl Document {
             Arc::clone(&self.uncounted),
         ));
         let reason = loop {
-            connection.set_identity(standing.grant().identity.clone());
-            outbox.push(&[access(&standing)]);
-            let changes = Some(standing.changes());
+            connection.set_identity(authorization.claims().identity.clone());
+            outbox.push(&[access(&authorization)]);
+            let changes = Some(authorization.changes());
             let token = tokio::select! {
                 biased;
                 reason = &mut writing => break reason,
-                denied = standing.ended() => break Some(denied.into()),
-                never = tell_changes(&outbox, &standing, changes) => match never {},
-                read = self.read(&mut connection, &member, &outbox, &standing) => match read {
+                denied = authorization.ended() => break Some(denied.into()),
+                never = tell_changes(&outbox, &authorization, changes) => match never {},
+                read = self.read(&mut connection, &member, &outbox, &authorization) => match read {
                     Ok(token) => token,
                     Err(reason) => break reason,
                 },
             };
             // The client stays in the room, so it misses nothing.
             match enter(&self.service, &self.incoming, &self.key, &token).await {
-                Ok(renewed) => (standing, permit) = renewed,
+                Ok(renewed) => (authorization, permit) = renewed,
                 Err(reason) => break Some(reason),
             }
         };
         member.leave(Some(permit)).await;
-        self.service.metrics.clients.down();
+        self.service.metrics.clients.dec();
         reason
     }
 
@@ -178,7 +178,7 @@ impl Document {
         connection: &mut Connection,
         member: &Membership,
         outbox: &Outbox,
-        standing: &Standing,
+        authorization: &Authorization,
     ) -> Result<String, Option<CloseReason>> {
         loop {
             let (message, _handling) = match self.waiting.pop_front() {
@@ -188,7 +188,7 @@ impl Document {
             if let Some(token) = message::token(&message) {
                 return Ok(token.to_owned());
             }
-            let rights = standing.rights();
+            let rights = authorization.rights();
             let (mut outputs, mut is_synced) = (Vec::new(), false);
             match protocol::Message::decode_long(&message) {
                 Ok(protocol::Message::SyncStep1(_)) => {
@@ -234,12 +234,12 @@ async fn enter(
     incoming: &Incoming,
     key: &str,
     token: &str,
-) -> Result<(Standing, QuotaPermit), CloseReason> {
+) -> Result<(Authorization, QuotaPermit), CloseReason> {
     let name = key.split('\0').next().unwrap_or_default();
     let id = name.parse().map_err(|bad: BadDocumentId| CloseReason::BadAddress(bad.to_string()))?;
-    let standing = socket::enter(service, incoming, Some(token), id).await?;
-    let permit = service.auth.quotas.take(standing.grant(), None)?;
-    Ok((standing, permit))
+    let authorization = socket::enter(service, incoming, Some(token), id).await?;
+    let permit = service.auth.quotas.take(authorization.claims(), None)?;
+    Ok((authorization, permit))
 }
 
 /// Writes what the room sends, until it closes the document for this client. Returns the reason, or `None` if

@@ -18,7 +18,7 @@ use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use shared::limits::{DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STRANGER_DOCUMENTS_MAX};
 use shared::rt::task;
-use shared::rt::time::{Instant, MissedTickBehavior, interval, sleep};
+use shared::rt::time::{Instant, sleep};
 use tokio::sync::{mpsc, oneshot};
 
 use self::document::{Document, FromClient, ToSocket};
@@ -79,7 +79,7 @@ async fn write(
         match frames.recv().await? {
             ToSocket::Frame(frame) => {
                 if let Message::Binary(message) = &frame {
-                    metrics.sent_bytes_total.add(message.len() as u64);
+                    metrics.sent_bytes_total.inc_by(message.len() as u64);
                 }
                 sink.send(frame).await.ok()?;
             }
@@ -95,8 +95,7 @@ impl Client {
         // It knows the time limits of a WebSocket.
         let mut connection = Connection::new(Rights { write: false }, None, now);
         let mut rate = Rate::new(now);
-        let mut ticks = interval(TICK_EVERY);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = self.service.beat.interval(TICK_EVERY);
         // Holds the last long frame until the next read has begun, as for a client of y-websocket.
         let mut _long_frame = Bytes::new();
         self.incoming.handled();
@@ -114,7 +113,7 @@ impl Client {
             };
             match frame {
                 Ok(Message::Binary(frame)) => {
-                    self.service.metrics.received_bytes_total.add(frame.len() as u64);
+                    self.service.metrics.received_bytes_total.inc_by(frame.len() as u64);
                     if let Err(reason) = self.take(&frame).await {
                         return Some(reason);
                     }

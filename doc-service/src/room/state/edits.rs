@@ -135,7 +135,7 @@ impl Room {
         now: Instant,
         out: &mut Effects,
     ) {
-        self.metrics.edits_received_total.add(1);
+        self.metrics.edits_received_total.inc();
         self.in_flight.publish(update.clone(), now);
         if let Some(author) = self.participants.of(from).filter(|author| author.wants_saved) {
             self.in_flight.await_saved(from, saves, author.taken_edits(), now);

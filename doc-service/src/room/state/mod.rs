@@ -148,6 +148,10 @@ impl Room {
 
     /// Adds a client. The room sends it a step 1, so that the client answers with everything that the room
     /// lacks. It also sends the awareness states of the others.
+    ///
+    /// # Errors
+    ///
+    /// [`CloseReason::Full`] if the room has [`ROOM_CLIENTS_MAX`] clients already.
     pub fn join(&mut self, outbox: Outbox, wants_saved: bool) -> Result<ParticipantId, CloseReason> {
         if self.participants.len() >= ROOM_CLIENTS_MAX {
             return Err(CloseReason::Full("clients of this document"));
@@ -221,7 +225,7 @@ impl Room {
                 },
                 Ok(Message::Awareness(update)) => match self.presence.received(update, self.ms(now)) {
                     Ok(clients) => changed_clients.extend(clients),
-                    Err(_) => self.metrics.bad_messages_total.add(1),
+                    Err(_) => _ = self.metrics.bad_messages_total.inc(),
                 },
                 Ok(Message::QueryAwareness) => out.presence.push(self.presence.everybody().into()),
                 Ok(
@@ -230,7 +234,7 @@ impl Room {
                     | Message::Saved { .. }
                     | Message::Access(_),
                 ) => {}
-                Err(_) => self.metrics.bad_messages_total.add(1),
+                Err(_) => _ = self.metrics.bad_messages_total.inc(),
             }
         }
         self.participants.send_all(&relay);
@@ -436,7 +440,7 @@ impl Room {
                 return Relay::Nothing;
             }
         };
-        self.metrics.edits_heard_total.add(1);
+        self.metrics.edits_heard_total.inc();
         let (taken, relay) = match (applied, news) {
             (Applied::Waits, _) => {
                 out.read_log = true;
@@ -465,7 +469,7 @@ impl Room {
 
     fn bad(&mut self, bad: &BadUpdate, out: &mut Effects) {
         tracing::debug!(%bad, "an update on the channel or in the log is not applied");
-        self.metrics.bad_messages_total.add(1);
+        self.metrics.bad_messages_total.inc();
         out.broken |= self.document.is_broken();
     }
 

@@ -33,7 +33,7 @@ fn at(name: &str) -> Value {
 }
 
 /// Two corners.
-pub(crate) fn area(one: &str, other: &str) -> Value {
+pub(crate) fn range(one: &str, other: &str) -> Value {
     json!([at(one), at(other)])
 }
 
@@ -85,7 +85,7 @@ impl Browser {
     /// Selects cells.
     pub(crate) async fn selects(&mut self, one: &str, other: &str) {
         let sheet = self.latest["view"]["sheet"].clone();
-        self.say(json!({ "do": "select", "sheet": sheet, "area": area(one, other) })).await;
+        self.say(json!({ "do": "select", "sheet": sheet, "range": range(one, other) })).await;
     }
 
     /// The text that a cell shows.

@@ -1,7 +1,7 @@
 // What people do with whole documents.
 
 import { documentPath } from '../address'
-import { request, requestText, type DocumentInfo } from '../api'
+import { type DocumentInfo, request, requestText } from '../api'
 import { save, saveFile } from '../files'
 import type { Role } from '../session'
 import { openDialog } from '../ui/dialog'
@@ -10,17 +10,17 @@ import type { MenuItem } from '../ui/menu'
 import { words } from '../words'
 
 /** Makes a document. Without an id, the service chooses one. */
-export async function create (kind: DocumentInfo['kind'], title: string, id?: string): Promise<DocumentInfo> {
+export async function create(kind: DocumentInfo['kind'], title: string, id?: string): Promise<DocumentInfo> {
   return await request<DocumentInfo>('POST', '/documents', { body: { kind, title, id } })
 }
 
 /** Gives a document a new title. */
-export async function rename ({ id }: DocumentInfo, title: string): Promise<void> {
+export async function rename({ id }: DocumentInfo, title: string): Promise<void> {
   await request('PATCH', documentPath(id), { body: { title }, document: id })
 }
 
 /** Asks if a document is to be deleted, and deletes it. */
-export function askToDelete ({ id, title }: DocumentInfo, done: () => void): void {
+export function askToDelete({ id, title }: DocumentInfo, done: () => void): void {
   const run = async (): Promise<void> => {
     await request('DELETE', documentPath(id), { document: id })
     done()
@@ -29,7 +29,7 @@ export function askToDelete ({ id, title }: DocumentInfo, done: () => void): voi
 }
 
 /** Entries of a menu that change a whole document, as far as the service allows this role to. */
-export function changes (role: Role, rename: () => void, remove: () => void): MenuItem[] {
+export function changes(role: Role, rename: () => void, remove: () => void): MenuItem[] {
   const items: MenuItem[] = []
   if (role !== 'read') items.push({ label: words.rename, icon: 'write', run: rename })
   if (role === 'admin') items.push({ label: words.delete, icon: 'trash', isDangerous: true, run: remove })
@@ -37,11 +37,21 @@ export function changes (role: Role, rename: () => void, remove: () => void): Me
 }
 
 /** Entries of a menu that save a document as a file. */
-export function downloads (info: DocumentInfo): MenuItem[] {
-  const item = (label: string, format: 'text', ending: string, convert = async (content: string) => content): MenuItem =>
-    ({ label, icon: 'download', run: () => { void download(info, format, ending, convert) } })
-  const file = (label: string, format: 'xlsx' | 'csv'): MenuItem =>
-    ({ label: words.downloadAs(label), icon: 'download', run: () => { void saveFile(info, format) } })
+export function downloads(info: DocumentInfo): MenuItem[] {
+  const item = (label: string, format: 'text', ending: string, convert = async (content: string) => content): MenuItem => ({
+    label,
+    icon: 'download',
+    run: () => {
+      void download(info, format, ending, convert)
+    },
+  })
+  const file = (label: string, format: 'xlsx' | 'csv'): MenuItem => ({
+    label: words.downloadAs(label),
+    icon: 'download',
+    run: () => {
+      void saveFile(info, format)
+    },
+  })
   if (info.kind === 'sheet') return [file('Excel', 'xlsx'), file('CSV', 'csv')]
   // A title such as `notes.txt` has its ending.
   if (/\.\w+$/.test(info.title)) return [item(words.download, 'text', '')]
@@ -49,8 +59,11 @@ export function downloads (info: DocumentInfo): MenuItem[] {
   return [item(words.downloadAs('Markdown'), 'text', '.md'), item(words.downloadAs('HTML'), 'text', '.html', toPage)]
 }
 
-async function download (
-  { id, title }: DocumentInfo, format: string, ending: string, convert: (content: string) => Promise<string>
+async function download(
+  { id, title }: DocumentInfo,
+  format: string,
+  ending: string,
+  convert: (content: string) => Promise<string>,
 ): Promise<void> {
   try {
     const content = await convert(await requestText(`${documentPath(id)}?format=${format}`, id))

@@ -15,12 +15,18 @@ const TAKES_LETTERS = 'input, textarea, select, dialog, [contenteditable=true], 
 export class Keyboard {
   readonly root = h('div', { class: 'content', 'data-type-ahead': true })
   /** Has the focus in place of the document. */
-  private readonly standIn = h('div', { class: 'unseen', role: 'textbox', 'aria-label': words.opening, tabindex: -1, 'data-type-ahead': 'opening' })
+  private readonly standIn = h('div', {
+    class: 'unseen',
+    role: 'textbox',
+    'aria-label': words.opening,
+    tabindex: -1,
+    'data-type-ahead': 'opening',
+  })
   /** Ends the holding of keys. `null` while they are not held. */
   private release: ReturnType<typeof hold> | null = hold()
   private hasArrived = false
 
-  constructor () {
+  constructor() {
     listen()
     setKeyTarget(this.standIn, true)
     document.body.append(this.standIn)
@@ -34,14 +40,14 @@ export class Keyboard {
   }
 
   /** Moves the focus to the place where people write. */
-  focus (): void {
+  focus(): void {
     if (!this.standIn.isConnected) return void this.root.dispatchEvent(new Event('writing'))
     if (!this.hasArrived) this.release ??= hold()
     this.standIn.focus()
   }
 
   /** Lets a field have the keys first, also those that were typed already. */
-  beginIn (field: HTMLInputElement): void {
+  beginIn(field: HTMLInputElement): void {
     this.replay(() => {
       field.focus()
       field.select()
@@ -49,20 +55,21 @@ export class Keyboard {
   }
 
   /** Stops to take keys, because there is no document. */
-  close (): void {
+  close(): void {
     this.standIn.remove()
   }
 
-  private arrived (): void {
+  private arrived(): void {
     this.hasArrived = true
     this.replay(() => {
-      const takesFocus = document.activeElement === this.standIn || (heldText() !== '' && !this.root.contains(document.activeElement))
+      const takesFocus =
+        document.activeElement === this.standIn || (heldText() !== '' && !this.root.contains(document.activeElement))
       this.standIn.remove()
       if (takesFocus) this.focus()
     })
   }
 
-  private replay (first: () => void): void {
+  private replay(first: () => void): void {
     const release = this.release ?? hold()
     this.release = null
     release(first)

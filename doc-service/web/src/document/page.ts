@@ -1,10 +1,10 @@
 // The page of a document: its title, the people in it, and the text or sheet between header and status line.
 
-import { access, type Access } from '../access'
-import { LIST_PATH, documentPath, pagePath } from '../address'
-import { RequestError, isAway, request, type DocumentInfo } from '../api'
+import { type Access, access } from '../access'
+import { documentPath, LIST_PATH, pagePath } from '../address'
+import { type DocumentInfo, isAway, type RequestError, request } from '../api'
 import { reachable } from '../reach'
-import { session, type Role, type Session } from '../session'
+import { type Role, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { keep, recall } from '../storage'
 import { openDialog } from '../ui/dialog'
@@ -15,7 +15,7 @@ import { words } from '../words'
 import { askToDelete, changes, create, downloads, rename } from './actions'
 import { Keyboard } from './keyboard'
 import { People } from './people'
-import { StatusLine, isOnlyHere } from './status'
+import { isOnlyHere, StatusLine } from './status'
 
 /** Time between two looks at the title, which others may change. */
 const TITLE_EVERY_MS = 15_000
@@ -27,9 +27,13 @@ const AGAIN_AFTER_MS = 1_000
 export const NEW = 'new'
 
 /** Shows the document with this id. */
-export async function showDocument (id: string): Promise<void> {
+export async function showDocument(id: string): Promise<void> {
   const main = h('main', { class: 'document' }, h('p', { class: 'empty quiet' }, words.opening))
-  const back = h('a', { class: 'plain back', href: LIST_PATH, 'aria-label': words.allDocuments, title: words.allDocuments }, icon('back'))
+  const back = h(
+    'a',
+    { class: 'plain back', href: LIST_PATH, 'aria-label': words.allDocuments, title: words.allDocuments },
+    icon('back'),
+  )
   const header = h('header', { class: 'bar' }, back, h('span', { class: 'title' }, id))
   fill(document.body, header, main)
   document.title = id
@@ -43,19 +47,35 @@ export async function showDocument (id: string): Promise<void> {
   status.changed = ({ people: present }) => people.show(present)
   const { root } = keyboard
   const title = titleField(info, me, keyboard)
-  const share = h('button', { type: 'button', class: 'primary share', 'aria-label': words.share, onclick: () => openShareDialog(info, rights) },
-    icon('share'), h('span', {}, words.share))
+  const share = h(
+    'button',
+    { type: 'button', class: 'primary share', 'aria-label': words.share, onclick: () => openShareDialog(info, rights) },
+    icon('share'),
+    h('span', {}, words.share),
+  )
   const menu = menuButton(words.moreAboutDocument, () => [
     ...downloads(info),
     // A sheet prepares its paper itself.
-    { label: words.print, icon: 'print', run: () => { if (root.dispatchEvent(new Event('printing', { cancelable: true }))) print() } },
-    ...changes(status.status.connection === 'ended' ? 'read' : rights.role, () => choose(title), () => askToDelete(info, () => location.assign(LIST_PATH)))
+    {
+      label: words.print,
+      icon: 'print',
+      run: () => {
+        if (root.dispatchEvent(new Event('printing', { cancelable: true }))) print()
+      },
+    },
+    ...changes(
+      status.status.connection === 'ended' ? 'read' : rights.role,
+      () => choose(title),
+      () => askToDelete(info, () => location.assign(LIST_PATH)),
+    ),
   ])
   fill(header, back, h('h1', { class: 'title' }, title), people.button, share, menu)
   fill(main, status.banner, root)
   document.body.append(status.element)
   // The browser asks before it closes the tab.
-  addEventListener('beforeunload', event => { if (isOnlyHere(status.status)) event.preventDefault() })
+  addEventListener('beforeunload', event => {
+    if (isOnlyHere(status.status)) event.preventDefault()
+  })
   if (recall(NEW, 'sessionStorage') === id) {
     keep(NEW, null, 'sessionStorage')
     keyboard.beginIn(title)
@@ -65,7 +85,7 @@ export async function showDocument (id: string): Promise<void> {
 }
 
 /** Asks for a document and the right to it, until the service answers. Shows why if there is no such document or right. */
-async function find (main: HTMLElement, id: string): Promise<{ rights: Access, info: DocumentInfo } | null> {
+async function find(main: HTMLElement, id: string): Promise<{ rights: Access; info: DocumentInfo } | null> {
   const ask = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
   while (true) {
     let role: Role = 'read'
@@ -75,7 +95,13 @@ async function find (main: HTMLElement, id: string): Promise<{ rights: Access, i
       const rights = await access(id)
       role = rights.role
       // The first question may have gone out with a token that has ended.
-      return { rights, info: await first.catch(async (error: unknown) => { if (isAway(error)) throw error; return await ask() }) }
+      return {
+        rights,
+        info: await first.catch(async (error: unknown) => {
+          if (isAway(error)) throw error
+          return await ask()
+        }),
+      }
     } catch (error) {
       showFailure(main, id, error as RequestError, role)
       if (!isAway(error)) return null
@@ -86,16 +112,21 @@ async function find (main: HTMLElement, id: string): Promise<{ rights: Access, i
 }
 
 /** Puts the keyboard into a field, so that the next letter replaces its text. */
-function choose (field: HTMLInputElement): void {
+function choose(field: HTMLInputElement): void {
   field.focus()
   field.select()
 }
 
 /** The title, which can be changed where it stands. */
-function titleField (info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLInputElement {
+function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLInputElement {
   const field = h('input', {
-    class: 'title', type: 'text', maxlength: 250, autocomplete: 'off', spellcheck: 'false', 'aria-label': words.title,
-    readonly: !me.canWrite
+    class: 'title',
+    type: 'text',
+    maxlength: 250,
+    autocomplete: 'off',
+    spellcheck: 'false',
+    'aria-label': words.title,
+    readonly: !me.canWrite,
   })
   const show = (title: string): void => {
     info.title = title
@@ -128,11 +159,13 @@ function titleField (info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLI
     if (title !== info.title && document.activeElement !== field) show(title)
   }
   // A failed look says nothing: the status line tells of a lost connection.
-  setInterval(() => { void look().catch(() => {}) }, TITLE_EVERY_MS)
+  setInterval(() => {
+    void look().catch(() => {})
+  }, TITLE_EVERY_MS)
   return field
 }
 
-function showFailure (main: HTMLElement, id: string, error: RequestError, role: Role): void {
+function showFailure(main: HTMLElement, id: string, error: RequestError, role: Role): void {
   const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, words.tryAgain)
   if (error.status !== 404 || role === 'read') {
     return fill(main, h('div', { class: 'empty', role: 'alert' }, h('h1', {}, words.notOpened), h('p', {}, error.message), again))
@@ -149,8 +182,26 @@ function showFailure (main: HTMLElement, id: string, error: RequestError, role: 
     }
   }
   const button = (kind: DocumentInfo['kind'], label: string): HTMLElement =>
-    h('button', { type: 'button', onclick: () => { void begin(kind) } }, icon(kind), label)
-  fill(main, h('div', { class: 'empty' },
-    h('h1', {}, words.nothingHere(id)), h('p', {}, words.nothingHereHint),
-    h('div', { class: 'choices' }, button('text', words.newText), button('sheet', words.newSheet)), problem))
+    h(
+      'button',
+      {
+        type: 'button',
+        onclick: () => {
+          void begin(kind)
+        },
+      },
+      icon(kind),
+      label,
+    )
+  fill(
+    main,
+    h(
+      'div',
+      { class: 'empty' },
+      h('h1', {}, words.nothingHere(id)),
+      h('p', {}, words.nothingHereHint),
+      h('div', { class: 'choices' }, button('text', words.newText), button('sheet', words.newSheet)),
+      problem,
+    ),
+  )
 }

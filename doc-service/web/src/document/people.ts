@@ -3,8 +3,8 @@
 
 import { NAME_CHARS_MAX, type Person } from '../person'
 import type { Session } from '../session'
-import { disc, showDiscs } from '../ui/discs'
 import { openDialog } from '../ui/dialog'
+import { disc, showDiscs } from '../ui/discs'
 import { h } from '../ui/dom'
 import { words } from '../words'
 
@@ -14,13 +14,13 @@ export class People {
   private people: Person[]
   private shown = ''
 
-  constructor (private readonly session: Session) {
+  constructor(private readonly session: Session) {
     this.people = [{ name: session.name, color: session.color }]
     this.show(this.people)
   }
 
   /** Shows these people; this person is the first. */
-  show (people: Person[]): void {
+  show(people: Person[]): void {
     const key = JSON.stringify(people)
     if (people.length === 0 || key === this.shown) return
     this.shown = key
@@ -28,16 +28,23 @@ export class People {
     showDiscs(this.button, people)
   }
 
-  private open (): void {
+  private open(): void {
     const { session } = this
     const others = this.people.slice(1).map(person => h('li', {}, disc(person), person.name))
     const input = h('input', {
-      type: 'text', value: session.name, maxlength: NAME_CHARS_MAX, readonly: session.hasFixedName, autocomplete: 'name', autofocus: true
+      type: 'text',
+      value: session.name,
+      maxlength: NAME_CHARS_MAX,
+      readonly: session.hasFixedName,
+      autocomplete: 'name',
+      autofocus: true,
     })
     const content = [
       h('label', { class: 'field' }, words.yourName, input),
       session.hasFixedName && h('p', { class: 'hint' }, words.nameIsFixed),
-      others.length > 0 ? h('ul', { class: 'people-list', 'aria-label': words.others }, ...others) : h('p', { class: 'hint' }, words.onlyYou)
+      others.length > 0
+        ? h('ul', { class: 'people-list', 'aria-label': words.others }, ...others)
+        : h('p', { class: 'hint' }, words.onlyYou),
     ]
     const run = async (): Promise<void> => session.rename(input.value)
     openDialog(words.people, content, session.hasFixedName ? undefined : { label: words.useName, run })

@@ -19,7 +19,7 @@ export class Saving {
   private waitsSinceMs = Infinity
 
   /** Records a new number of unsaved changes. */
-  record (unsaved: number, nowMs: number): void {
+  record(unsaved: number, nowMs: number): void {
     if (unsaved > this.unsaved) {
       this.editedMs = nowMs
       if (this.unsaved === 0) this.waitsSinceMs = nowMs
@@ -30,13 +30,13 @@ export class Saving {
   }
 
   /** Returns the progress at this time. */
-  progress (nowMs: number): Progress {
+  progress(nowMs: number): Progress {
     if (this.unsaved > 0) return nowMs >= this.waitsSinceMs + LATE_AFTER_MS ? 'late' : 'under way'
     return nowMs >= this.editedMs + SETTLED_AFTER_MS ? 'settled' : 'under way'
   }
 
   /** Returns the time until the progress changes by itself, or `null`. */
-  changesInMs (nowMs: number): number | null {
+  changesInMs(nowMs: number): number | null {
     const next = this.unsaved > 0 ? this.waitsSinceMs + LATE_AFTER_MS : this.editedMs + SETTLED_AFTER_MS
     return next > nowMs && next !== Infinity ? next - nowMs : null
   }

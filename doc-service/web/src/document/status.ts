@@ -2,23 +2,24 @@
 
 import type { Status } from '../session'
 import { fill, h, say } from '../ui/dom'
-import { icon, type IconName } from '../ui/icons'
+import { type IconName, icon } from '../ui/icons'
 import { words } from '../words'
-import { Saving, type Progress } from './saving'
+import { type Progress, Saving } from './saving'
 
 /** The state before a document has told anything. */
-const AT_FIRST: Status = {
-  connection: 'connecting', unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: ''
-}
+const AT_FIRST: Status = { connection: 'connecting', unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: '' }
 
 /** Returns the words for the state of saving, and their icon. */
-export function label (status: Status, progress: Progress): [string, IconName] {
+export function label(status: Status, progress: Progress): [string, IconName] {
   const { connection, unsaved } = status
   const notSaved = words.notSaved(unsaved)
   switch (connection) {
-    case 'ended': return unsaved > 0 ? [notSaved, 'warning'] : [words.disconnected, 'offline']
-    case 'offline': return [unsaved > 0 ? notSaved : words.offline, 'offline']
-    case 'connecting': return [unsaved > 0 ? notSaved : words.connecting, 'saving']
+    case 'ended':
+      return unsaved > 0 ? [notSaved, 'warning'] : [words.disconnected, 'offline']
+    case 'offline':
+      return [unsaved > 0 ? notSaved : words.offline, 'offline']
+    case 'connecting':
+      return [unsaved > 0 ? notSaved : words.connecting, 'saving']
     case 'online':
       if (progress === 'settled') return [words.allSaved, 'saved']
       return [progress === 'late' ? notSaved : words.saving, 'saving']
@@ -26,7 +27,7 @@ export function label (status: Status, progress: Progress): [string, IconName] {
 }
 
 /** Returns the words of the banner; empty if there is nothing to say. */
-export function banner ({ connection, unsaved, kept, reason, notice }: Status): string {
+export function banner({ connection, unsaved, kept, reason, notice }: Status): string {
   if (connection === 'ended') return reason
   if (connection === 'offline' && reason !== '') return reason
   if (connection === 'offline') return kept ? words.offlineKept : words.offlineNotKept
@@ -34,8 +35,7 @@ export function banner ({ connection, unsaved, kept, reason, notice }: Status): 
 }
 
 /** Returns true if changes would be lost with the tab. */
-export const isOnlyHere = ({ connection, unsaved, kept }: Status): boolean =>
-  unsaved > 0 && (!kept || connection === 'ended')
+export const isOnlyHere = ({ connection, unsaved, kept }: Status): boolean => unsaved > 0 && (!kept || connection === 'ended')
 
 /** The line at the bottom, and the banner. */
 export class StatusLine {
@@ -53,25 +53,26 @@ export class StatusLine {
   private timer: ReturnType<typeof setTimeout> | undefined
   private shownIcon: IconName | null = null
 
-  constructor () {
+  constructor() {
     this.element = h('footer', { class: 'status-line' }, this.icon, this.label, this.summary, this.spoken)
     this.show()
   }
 
   /** Takes a change of the state. */
-  report (change: Partial<Status>): void {
+  report(change: Partial<Status>): void {
     this.status = { ...this.status, ...change }
     if (change.unsaved !== undefined) this.saving.record(change.unsaved, performance.now())
     this.show()
     this.changed(this.status)
   }
 
-  private show (): void {
+  private show(): void {
     clearTimeout(this.timer)
     const now = performance.now()
     const [text, name] = label(this.status, this.saving.progress(now))
     say(this.label, text)
-    if (this.shownIcon !== name) fill(this.icon, icon(this.shownIcon = name))
+    if (this.shownIcon !== name) fill(this.icon, icon(name))
+    this.shownIcon = name
     this.element.dataset.connection = this.status.connection
     say(this.summary, this.status.summary)
     const trouble = banner(this.status)

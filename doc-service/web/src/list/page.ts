@@ -2,7 +2,7 @@
 
 import { access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { RequestError, WAIT_MS, request, type DocumentInfo } from '../api'
+import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
@@ -29,26 +29,46 @@ const PAGE = 1_000
 const INVITED_MAX = 50
 
 /** The first documents of the list, or of those that a search finds. */
-interface Listing { search: string, documents: DocumentInfo[], isWhole: boolean }
+interface Listing {
+  search: string
+  documents: DocumentInfo[]
+  isWhole: boolean
+}
 
 /** Shows the list, and keeps it new. */
-export function showList (): void {
+export function showList(): void {
   new List().start()
 }
 
 class List {
   private readonly search = h('input', {
-    type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off', oninput: () => this.searchSoon()
+    type: 'search',
+    placeholder: words.search,
+    'aria-label': words.search,
+    autocomplete: 'off',
+    oninput: () => this.searchSoon(),
   })
 
-  private readonly rows = h('ul', { class: 'rows', role: 'list', 'aria-label': words.documents, onkeydown: event => this.walk(event) })
+  private readonly rows = h('ul', {
+    class: 'rows',
+    role: 'list',
+    'aria-label': words.documents,
+    onkeydown: event => this.walk(event),
+  })
   private readonly note = h('div', { class: 'empty', role: 'status' }, words.opening)
   private readonly trouble = h('div', { class: 'banner', role: 'alert', hidden: true })
-  private readonly older = h('button', { type: 'button', class: 'older', hidden: true, onclick: () => this.showOlder() }, words.showOlder)
-  private readonly making = h('div', { class: 'choices' },
+  private readonly older = h(
+    'button',
+    { type: 'button', class: 'older', hidden: true, onclick: () => this.showOlder() },
+    words.showOlder,
+  )
+  private readonly making = h(
+    'div',
+    { class: 'choices' },
     h('button', { type: 'button', class: 'primary', onclick: () => this.make('text') }, icon('plus'), words.newText),
     h('button', { type: 'button', onclick: () => this.make('sheet') }, icon('plus'), words.newSheet),
-    h('button', { type: 'button', onclick: openFile }, icon('sheet'), words.files.openFile))
+    h('button', { type: 'button', onclick: openFile }, icon('sheet'), words.files.openFile),
+  )
 
   private readonly known = new Map<string, Row>()
   private pages = 1
@@ -61,18 +81,30 @@ class List {
   /** True if this person may not see the list. Another token comes only with another visit. */
   private isRefused = false
 
-  start (): void {
+  start(): void {
     document.title = words.documents
     const brand = h('span', { class: 'brand' }, 'RustiDocs')
-    fill(document.body,
+    fill(
+      document.body,
       h('header', { class: 'bar list-bar' }, brand, h('div', { class: 'search', role: 'search' }, icon('search'), this.search)),
-      h('main', { class: 'list' }, this.trouble,
+      h(
+        'main',
+        { class: 'list' },
+        this.trouble,
         h('div', { class: 'list-head' }, h('h1', {}, words.documents), this.making),
-        this.note, this.rows, this.older))
+        this.note,
+        this.rows,
+        this.older,
+      ),
+    )
     this.making.hidden = true
     void this.read().then(deliverUnsaved)
-    setInterval(() => { if (!document.hidden) void this.read() }, READ_EVERY_MS)
-    document.addEventListener('visibilitychange', () => { if (!document.hidden) void this.read() })
+    setInterval(() => {
+      if (!document.hidden) void this.read()
+    }, READ_EVERY_MS)
+    document.addEventListener('visibilitychange', () => {
+      if (!document.hidden) void this.read()
+    })
     document.addEventListener('keydown', event => {
       const isTyping = (event.target as HTMLElement).closest('input, dialog, [role=menu]') !== null
       if (event.key !== '/' || isTyping) return
@@ -100,7 +132,7 @@ class List {
     }
   }
 
-  private async listing (search: string): Promise<Listing> {
+  private async listing(search: string): Promise<Listing> {
     const listing: Listing = { search, documents: [], isWhole: false }
     const options = search === '' ? {} : { wait: WAIT_MS.work }
     for (let page = 0; page < this.pages && !listing.isWhole; page++) {
@@ -112,21 +144,27 @@ class List {
     return listing
   }
 
-  private get wanted (): string {
+  private get wanted(): string {
     return this.search.value.trim()
   }
 
   /** Shows at once what is found among the known documents. The service searches all of them. */
-  private searchSoon (): void {
+  private searchSoon(): void {
     clearTimeout(this.searchTimer)
     const search = this.wanted
     const timer = setTimeout(() => {
-      void this.listing(search).then(found => {
-        if (this.searchTimer !== timer) return
-        this.found = found
-        this.show()
-      }, async (error: RequestError) => await this.showTrouble(error))
-        .finally(() => { if (this.searchTimer === timer) this.searchTimer = undefined })
+      void this.listing(search)
+        .then(
+          found => {
+            if (this.searchTimer !== timer) return
+            this.found = found
+            this.show()
+          },
+          async (error: RequestError) => await this.showTrouble(error),
+        )
+        .finally(() => {
+          if (this.searchTimer === timer) this.searchTimer = undefined
+        })
     }, SEARCH_AFTER_MS)
     this.searchTimer = timer
     if (search === '' || this.isRefused) {
@@ -143,11 +181,11 @@ class List {
     await this.read()
   }
 
-  private show (): void {
+  private show(): void {
     if (this.recent === null || this.isRefused) return
     const documents = [...this.recent.documents]
     const ids = new Set(documents.map(({ id }) => id))
-    if (!this.recent.isWhole) documents.push(...this.found?.documents.filter(({ id }) => !ids.has(id)) ?? [])
+    if (!this.recent.isWhole) documents.push(...(this.found?.documents.filter(({ id }) => !ids.has(id)) ?? []))
     const token = tokenFor()
     const now = Date.now()
     const gone = new Set(this.known.keys())
@@ -174,13 +212,13 @@ class List {
     this.filter()
   }
 
-  private move (element: HTMLElement, before: Element | null): void {
-    const focused = element.contains(document.activeElement) ? document.activeElement as HTMLElement : null
+  private move(element: HTMLElement, before: Element | null): void {
+    const focused = element.contains(document.activeElement) ? (document.activeElement as HTMLElement) : null
     this.rows.insertBefore(element, before)
     focused?.focus()
   }
 
-  private filter (): void {
+  private filter(): void {
     const wanted = plain(this.wanted)
     const answer = [this.recent, this.found].find(listing => listing?.search === this.wanted)
     const answered = new Set(answer?.documents.map(({ id }) => id))
@@ -199,9 +237,18 @@ class List {
     fill(this.note, icon('text'), h('h2', {}, words.noDocuments), this.role !== 'read' && h('p', {}, words.noDocumentsHint))
   }
 
-  private async showTrouble (error: RequestError): Promise<void> {
+  private async showTrouble(error: RequestError): Promise<void> {
     const refused = error.status === 401 || error.status === 403
-    const again = h('button', { type: 'button', onclick: () => { void this.read() } }, words.tryAgain)
+    const again = h(
+      'button',
+      {
+        type: 'button',
+        onclick: () => {
+          void this.read()
+        },
+      },
+      words.tryAgain,
+    )
     if (!refused) {
       this.trouble.hidden = false
       if (!this.trouble.textContent?.startsWith(error.message)) fill(this.trouble, h('span', {}, error.message), again)
@@ -211,24 +258,33 @@ class List {
     }
     this.isRefused = true
     const invited = (await Promise.all(invitedTo().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
-    fill(this.note, h('h2', {}, words.noList), h('p', {}, invited.length > 0 ? words.invited : words.askForLink), h('ul', { class: 'invited' }, ...invited))
+    fill(
+      this.note,
+      h('h2', {}, words.noList),
+      h('p', {}, invited.length > 0 ? words.invited : words.askForLink),
+      h('ul', { class: 'invited' }, ...invited),
+    )
   }
 
-  private showOlder (): void {
+  private showOlder(): void {
     this.pages++
     void this.refresh()
   }
 
-  private make (kind: DocumentInfo['kind']): void {
+  private make(kind: DocumentInfo['kind']): void {
     const title = kind === 'text' ? words.untitledText : words.untitledSheet
-    void create(kind, title).then(({ id }) => {
-      keep(NEW, id, 'sessionStorage')
-      location.assign(pagePath(id))
-    }).catch((error: Error) => { openDialog(words.notMade, [h('p', {}, error.message)]) })
+    void create(kind, title)
+      .then(({ id }) => {
+        keep(NEW, id, 'sessionStorage')
+        location.assign(pagePath(id))
+      })
+      .catch((error: Error) => {
+        openDialog(words.notMade, [h('p', {}, error.message)])
+      })
   }
 
   /** Arrow keys go from document to document. */
-  private walk (event: KeyboardEvent): void {
+  private walk(event: KeyboardEvent): void {
     const links = [...this.rows.querySelectorAll<HTMLElement>('li:not([hidden]) a')]
     const at = links.indexOf(document.activeElement as HTMLElement)
     const next = { ArrowDown: at + 1, ArrowUp: at - 1 }[event.key]
@@ -240,14 +296,14 @@ class List {
 }
 
 /** Delivers edits of tabs that were closed too early. Most people have none, and load nothing for it. */
-async function deliverUnsaved (): Promise<void> {
+async function deliverUnsaved(): Promise<void> {
   if (recall(HAS_EDITS) === null) return
   const { deliverLeftovers } = await import('../text/leftovers')
   await deliverLeftovers()
 }
 
 /** Returns a link to a document for which this person has a token, or `null` if that has ended. */
-async function linkTo (id: string): Promise<HTMLElement | null> {
+async function linkTo(id: string): Promise<HTMLElement | null> {
   try {
     const { title } = await request<DocumentInfo>('GET', `${documentPath(id)}?format=info`, { document: id })
     return h('li', {}, h('a', { href: pagePath(id) }, title))

@@ -7,7 +7,7 @@ import type { Role } from '../session'
 import { askForText } from '../ui/dialog'
 import { h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { menuButton, type MenuItem } from '../ui/menu'
+import { type MenuItem, menuButton } from '../ui/menu'
 import { ago, exactly } from '../ui/when'
 import { words } from '../words'
 
@@ -16,18 +16,37 @@ export class Row {
   readonly element: HTMLElement
   private readonly title = h('span', { class: 'name' })
   // The exact time is a hint for the mouse. `Intl` writes it, whose first use takes a tenth of a second.
-  private readonly time = h('time', { onpointerenter: () => { this.time.title = exactly(this.info.modified) } })
+  private readonly time = h('time', {
+    onpointerenter: () => {
+      this.time.title = exactly(this.info.modified)
+    },
+  })
 
   /** `changed` is called when the document was renamed or deleted here. */
-  constructor (public info: DocumentInfo, private readonly role: Role, private readonly changed: () => Promise<void>) {
+  constructor(
+    public info: DocumentInfo,
+    private readonly role: Role,
+    private readonly changed: () => Promise<void>,
+  ) {
     const kind = info.kind === 'sheet' ? words.sheet : words.text
-    const link = h('a', { href: pagePath(info.id) },
-      icon(info.kind), this.title, h('span', { class: 'unseen' }, `, ${kind}, `), this.time)
-    this.element = h('li', { class: `row is-${info.kind}` }, link, menuButton(words.moreAbout(info.title), () => this.items()))
+    const link = h(
+      'a',
+      { href: pagePath(info.id) },
+      icon(info.kind),
+      this.title,
+      h('span', { class: 'unseen' }, `, ${kind}, `),
+      this.time,
+    )
+    this.element = h(
+      'li',
+      { class: `row is-${info.kind}` },
+      link,
+      menuButton(words.moreAbout(info.title), () => this.items()),
+    )
   }
 
   /** Shows the document as it is now. */
-  show (info: DocumentInfo, now: number): void {
+  show(info: DocumentInfo, now: number): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', words.moreAbout(info.title))
     this.info = info
@@ -38,13 +57,20 @@ export class Row {
     }
   }
 
-  private items (): MenuItem[] {
+  private items(): MenuItem[] {
     const { info, changed } = this
     const done = async (title: string): Promise<void> => {
       await rename(info, title)
       await changed()
     }
     const askToRename = (): void => askForText(words.renameTitle, words.title, info.title, words.rename, done)
-    return [...downloads(info), ...changes(this.role, askToRename, () => askToDelete(info, () => { void changed() }))]
+    return [
+      ...downloads(info),
+      ...changes(this.role, askToRename, () =>
+        askToDelete(info, () => {
+          void changed()
+        }),
+      ),
+    ]
   }
 }

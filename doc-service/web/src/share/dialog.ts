@@ -1,8 +1,8 @@
 // Sharing a document: its address, or links with a right and an end, and the list of those links.
 
 import type { Access } from '../access'
-import { ROOT, inPath, pagePath } from '../address'
-import { request, type DocumentInfo } from '../api'
+import { inPath, pagePath, ROOT } from '../address'
+import { type DocumentInfo, request } from '../api'
 import type { Role } from '../session'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
@@ -23,7 +23,7 @@ interface SharedLink {
 }
 
 /** Opens the dialog. */
-export function openShareDialog (info: DocumentInfo, access: Access): void {
+export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = words.shareTitle(info.title)
   if (access.links) {
     openDialog(title, [new Links(info).element])
@@ -40,27 +40,46 @@ class Links {
   private readonly made = h('div', { role: 'status' })
   private readonly list = h('ul', { class: 'links', 'aria-label': words.links })
   private readonly error = h('p', { class: 'error', role: 'alert', hidden: true })
-  private readonly role = h('select', {}, ...(['write', 'read', 'admin'] as const).map(role =>
-    h('option', { value: role }, words.roles[role])))
+  private readonly role = h(
+    'select',
+    {},
+    ...(['write', 'read', 'admin'] as const).map(role => h('option', { value: role }, words.roles[role])),
+  )
 
-  private readonly expires = h('select', {}, ...(['7d', '30d', '1d', ''] as const).map(time =>
-    h('option', { value: time }, words.ends[time])))
+  private readonly expires = h(
+    'select',
+    {},
+    ...(['7d', '30d', '1d', ''] as const).map(time => h('option', { value: time }, words.ends[time])),
+  )
 
   private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: words.anybody, autocomplete: 'off' })
 
-  constructor (private readonly info: DocumentInfo) {
+  constructor(private readonly info: DocumentInfo) {
     this.path = `/links/${inPath(info.id)}`
-    this.element = h('div', { class: 'sharing' },
-      h('div', { class: 'fields' },
+    this.element = h(
+      'div',
+      { class: 'sharing' },
+      h(
+        'div',
+        { class: 'fields' },
         h('label', { class: 'field' }, words.whoHasLink, this.role),
         h('label', { class: 'field' }, words.linkEnds, this.expires),
-        h('label', { class: 'field' }, words.nameInLink, this.name)),
-      h('button', { type: 'button', class: 'primary', onclick: () => this.attempt(() => this.make()) }, icon('link'), words.makeLink),
-      this.made, this.error, this.list)
+        h('label', { class: 'field' }, words.nameInLink, this.name),
+      ),
+      h(
+        'button',
+        { type: 'button', class: 'primary', onclick: () => this.attempt(() => this.make()) },
+        icon('link'),
+        words.makeLink,
+      ),
+      this.made,
+      this.error,
+      this.list,
+    )
     this.attempt(() => this.read())
   }
 
-  private attempt (action: () => Promise<void>): void {
+  private attempt(action: () => Promise<void>): void {
     this.error.hidden = true
     void action().catch((failure: Error) => {
       this.error.textContent = failure.message
@@ -68,27 +87,31 @@ class Links {
     })
   }
 
-  private async make (): Promise<void> {
+  private async make(): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
     const link = await request<SharedLink & { address: string }>('POST', this.path, { body, document: this.info.id })
     fill(this.made, copyField(words.address, location.origin + ROOT + link.address), h('p', { class: 'hint' }, words.onlyOnce))
     await this.read()
   }
 
-  private async read (): Promise<void> {
+  private async read(): Promise<void> {
     const { links } = await request<{ links: SharedLink[] }>('GET', this.path, { document: this.info.id })
     fill(this.list, ...links.map(link => this.row(link)))
   }
 
-  private row (link: SharedLink): HTMLElement {
+  private row(link: SharedLink): HTMLElement {
     const name = link.name ?? words.anybody
     const revoke = async (): Promise<void> => {
       await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id)}`, { document: this.info.id })
       await this.read()
     }
     const end = link.expires === null ? words.ends[''] : words.until(onDay(link.expires * 1_000))
-    return h('li', {},
-      h('span', { class: 'who' }, name), h('span', { class: 'quiet' }, `${words.roles[link.role]} · ${end}`),
-      h('button', { type: 'button', 'aria-label': words.revokeLinkOf(name), onclick: () => this.attempt(revoke) }, words.revoke))
+    return h(
+      'li',
+      {},
+      h('span', { class: 'who' }, name),
+      h('span', { class: 'quiet' }, `${words.roles[link.role]} · ${end}`),
+      h('button', { type: 'button', 'aria-label': words.revokeLinkOf(name), onclick: () => this.attempt(revoke) }, words.revoke),
+    )
   }
 }

@@ -2,19 +2,32 @@
 
 import { dropHeld, heldText, hold } from '../ui/type-ahead'
 import { words } from '../words'
-import type { Action, Frame, Question } from './messages'
+import type { Command, Question, Update } from './requests'
 
 /** Time after which the person is told that the page waits, milliseconds. */
 const TELL_AFTER_MS = 1_000
 
-/** Actions after which the keys lead to other cells than before, or formulas know other names. */
-const MOVING = new Set<Action['do']>([
-  'insert', 'delete', 'hide', 'show', 'merge', 'unmerge', 'table', 'undo', 'redo', 'add_sheet', 'delete_sheet', 'rename_sheet',
-  'name_cells', 'define_name', 'insert_chart'
+/** Commands after which the keys lead to other cells than before, or formulas know other names. */
+const MOVING = new Set<Command['do']>([
+  'insert',
+  'delete',
+  'hide',
+  'show',
+  'merge',
+  'unmerge',
+  'table',
+  'undo',
+  'redo',
+  'add_sheet',
+  'delete_sheet',
+  'rename_sheet',
+  'name_cells',
+  'define_name',
+  'insert_chart',
 ])
 
-/** True if input must wait for the outcome of an action. */
-export const isMoving = (action: Action): boolean => MOVING.has(action.do)
+/** True if input must wait for the outcome of a command. */
+export const isMoving = (command: Command): boolean => MOVING.has(command.do)
 
 interface Page {
   isOpen: () => boolean
@@ -27,12 +40,12 @@ interface Page {
 /** The open questions of one page. */
 export class Answers {
   private marks = 0
-  private waiting: Array<{ mark: number, resolve: (isAnswered: boolean) => void }> = []
+  private waiting: Array<{ mark: number; resolve: (isAnswered: boolean) => void }> = []
 
-  constructor (private readonly page: Page) {}
+  constructor(private readonly page: Page) {}
 
   /** Waits until the page shows the outcome of all that it has sent. Returns false without a connection. */
-  async all (): Promise<boolean> {
+  async all(): Promise<boolean> {
     if (!this.page.isOpen()) return false
     const mark = ++this.marks
     this.page.ask({ do: 'sync', mark })
@@ -44,7 +57,7 @@ export class Answers {
   }
 
   /** Holds input until then. `first` runs before the held input, and at once if the page is offline. */
-  wait (first?: () => void): void {
+  wait(first?: () => void): void {
     if (!this.page.isOpen()) return first?.()
     const release = hold()
     void this.all().then(isAnswered => {
@@ -56,13 +69,13 @@ export class Answers {
     })
   }
 
-  take ({ synced = 0 }: Frame): void {
+  take({ synced = 0 }: Update): void {
     this.waiting.filter(({ mark }) => mark <= synced).forEach(({ resolve }) => resolve(true))
     this.waiting = this.waiting.filter(({ mark }) => mark > synced)
   }
 
   /** The connection has ended. */
-  closed (): void {
+  closed(): void {
     this.waiting.splice(0).forEach(({ resolve }) => resolve(false))
   }
 }

@@ -2,14 +2,12 @@
 
 /** A name that is being typed, or the innermost function around the caret. */
 export type Place =
-  | { kind: 'name', start: number, letters: string }
-  | { kind: 'arguments', name: string, argument: number }
-  | null
+  { kind: 'name'; start: number; letters: string } | { kind: 'arguments'; name: string; argument: number } | null
 
 /** Finds the place at the end of this text, which is the formula up to the caret. */
-export function placeIn (formula: string): Place {
+export function placeIn(formula: string): Place {
   if (!formula.startsWith('=')) return null
-  const open: Array<{ name: string, argument: number }> = []
+  const open: Array<{ name: string; argument: number }> = []
   let word = ''
   for (let at = 1; at < formula.length; at++) {
     const letter = formula[at]!
@@ -28,18 +26,19 @@ export function placeIn (formula: string): Place {
     }
   }
   // A name with a digit may be a cell, and one with a $ is.
-  if (/^[\p{L}_][\p{L}\p{N}_.]*$/u.test(word)) return { kind: 'name', start: formula.length - word.length, letters: word.toUpperCase() }
+  if (/^[\p{L}_][\p{L}\p{N}_.]*$/u.test(word))
+    return { kind: 'name', start: formula.length - word.length, letters: word.toUpperCase() }
   return innermost(open)
 }
 
-function innermost (open: Array<{ name: string, argument: number }>): Place {
+function innermost(open: Array<{ name: string; argument: number }>): Place {
   const last = open.findLast(({ name }) => name !== '')
   return last === undefined ? null : { kind: 'arguments', ...last }
 }
 
 /** Returns the place of the parameter for an argument, or -1. See `functions.tsv` for the repeated ones. */
-export function parameterAt (parameters: string[], argument: number): number {
+export function parameterAt(parameters: string[], argument: number): number {
   const repeated = parameters.findIndex(parameter => parameter.endsWith('…'))
   if (repeated < 0 || argument < repeated) return argument < parameters.length ? argument : -1
-  return parameters[repeated] === '…' ? repeated - 2 + (argument - repeated) % 2 : repeated
+  return parameters[repeated] === '…' ? repeated - 2 + ((argument - repeated) % 2) : repeated
 }

@@ -3,13 +3,14 @@
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { openMenu, type MenuItem } from '../ui/menu'
+import { type MenuItem, openMenu } from '../ui/menu'
 import { words } from '../words'
 import type { Grid } from './grid'
-import type { Action, Choices, Frame } from './messages'
 import type { Model } from './model'
 import { isNewName, openNames } from './names-list'
 import { Notes } from './notes'
+import type { ShownValidation } from './protocol'
+import type { Command, Update } from './requests'
 
 interface Page {
   model: Model
@@ -17,7 +18,7 @@ interface Page {
   canWrite: () => boolean
   /** The name of the person. */
   name: () => string
-  act: (action: Action) => boolean
+  act: (command: Command) => boolean
   /** Asks the service for the cells with a name. */
   find: (name: string) => void
   say: (text: string) => void
@@ -28,25 +29,44 @@ interface Page {
 /** These tools, for one page. */
 export class CellTools {
   private readonly notes: Notes
-  private readonly arrow = h('button', {
-    type: 'button', class: 'cell-arrow', tabindex: -1, hidden: true, 'aria-label': words.grid.choose, title: `${words.grid.choose} (Alt+↓)`,
-    onpointerdown: event => { event.preventDefault(); event.stopPropagation() }, onclick: () => this.choose()
-  }, icon('down'))
+  private readonly arrow = h(
+    'button',
+    {
+      type: 'button',
+      class: 'cell-arrow',
+      tabindex: -1,
+      hidden: true,
+      'aria-label': words.grid.choose,
+      title: `${words.grid.choose} (Alt+↓)`,
+      onpointerdown: event => {
+        event.preventDefault()
+        event.stopPropagation()
+      },
+      onclick: () => this.choose(),
+    },
+    icon('down'),
+  )
 
-  constructor (private readonly page: Page) {
+  constructor(private readonly page: Page) {
     this.notes = new Notes(page.grid, () => page.model.selection.active)
     page.grid.sheet.append(this.arrow)
   }
 
-  take ({ view, cell_notes: notes }: Frame): void {
+  take({ view, cell_notes: notes }: Update): void {
     if (view !== undefined || notes !== undefined) this.notes.take(notes ?? [])
     this.draw()
   }
 
   /** Follows the grid. */
-  draw (): void {
+  draw(): void {
     this.notes.draw()
-    const { grid, canWrite, model: { selection: { active } } } = this.page
+    const {
+      grid,
+      canWrite,
+      model: {
+        selection: { active },
+      },
+    } = this.page
     this.arrow.hidden = !canWrite() || this.choices === undefined
     if (this.arrow.hidden) return
     const { left, top, width, height } = grid.cellBox(active)
@@ -57,7 +77,7 @@ export class CellTools {
   }
 
   /** Handles a key in the grid. Returns false if it has no meaning here. */
-  pressed ({ key, altKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  pressed({ key, altKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
     if (!altKey) return false
     const isAlone = key === 'ArrowDown' && !ctrlKey && !metaKey
     if (isAlone) this.page.whenKnown(() => this.choose())
@@ -67,63 +87,102 @@ export class CellTools {
   }
 
   /** Goes to cells of any sheet, or gives a new name to the selected ones. */
-  go (name: string): void {
+  go(name: string): void {
     const { model, grid, canWrite, act, find, say } = this.page
     grid.focus()
     if (!canWrite() || !isNewName(name, model.names)) return find(name)
-    if (act({ do: 'name_cells', sheet: model.view.sheet, area: model.area(), name })) say(words.grid.named(name))
+    if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(words.grid.named(name))
   }
 
-  items (): MenuItem[] {
+  items(): MenuItem[] {
     const { model, canWrite, act } = this.page
-    const names = { label: words.grid.names, run: () => openNames(model.names, canWrite(), {
-      go: name => this.go(name),
-      define: (name, formula) => { act({ do: 'define_name', sheet: model.view.sheet, name, formula }) }
-    }) }
+    // The dialog shows the formulas as they are now.
+    const { layout } = model
+    const names = {
+      label: words.grid.names,
+      run: () =>
+        openNames(model.names, canWrite(), {
+          go: name => this.go(name),
+          define: (name, formula) => {
+            act({ do: 'define_name', sheet: model.view.sheet, name, formula, layout_id: layout })
+          },
+        }),
+    }
     if (!canWrite()) return [names]
     return [
       { label: words.grid.note, keys: `${words.ctrl}+Alt+C`, run: () => this.page.whenKnown(() => this.note()) },
-      { label: words.grid.deleteNotes, run: () => { act({ do: 'delete_notes', sheet: model.view.sheet, area: model.area() }) } },
+      {
+        label: words.grid.deleteNotes,
+        run: () => {
+          act({ do: 'delete_notes', sheet: model.view.sheet, range: model.range() })
+        },
+      },
       { label: words.grid.choices, run: () => this.page.whenKnown(() => this.askChoices()) },
-      names
+      names,
     ]
   }
 
   /** The list of the active cell. In the header of a filter, the filter is opened instead. */
-  private get choices (): Choices | undefined {
-    const { filter, selection: { active: [row, col] } } = this.page.model
+  private get choices(): ShownValidation | undefined {
+    const {
+      filter,
+      selection: {
+        active: [row, col],
+      },
+    } = this.page.model
     const isHeader = filter?.row === row && col >= filter.cols[0] && col <= filter.cols[1]
     return isHeader ? undefined : this.page.model.known?.choices
   }
 
-  private note (): void {
+  private note(): void {
     const { model, canWrite, act, name, say } = this.page
     if (model.known === undefined) return say(words.grid.notOffline)
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
-    if (canWrite()) this.notes.edit(name(), model.known.note ?? '', text => { act({ do: 'note', sheet, at, text }) })
+    if (canWrite())
+      this.notes.edit(name(), model.known.note ?? '', text => {
+        act({ do: 'note', sheet, at, text })
+      })
   }
 
-  private choose (): void {
+  private choose(): void {
     const { model, grid, act, canWrite } = this.page
     const { choices } = this
     if (choices === undefined || !canWrite()) return
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
-    const items = choices.words.map(([label, text]) => ({ label, run: () => { act({ do: 'type', sheet, at, text }) } }))
+    const items = choices.words.map(([label, text]) => ({
+      label,
+      run: () => {
+        act({ do: 'type', sheet, at, text })
+      },
+    }))
     const { left, top, bottom } = grid.placeOf(model.selection.active)
     openMenu(words.grid.choose, items, { left, right: left, top, bottom }, { focus: () => grid.focus() })
   }
 
-  private askChoices (): void {
+  private askChoices(): void {
     const { model, act } = this.page
     const known = model.known?.choices
-    const [sheet, area] = [model.view.sheet, model.area()]
-    const source = h('input', { type: 'text', value: known?.source ?? '', autocomplete: 'off', autofocus: true, placeholder: words.grid.choicesExample })
-    const strict = h('input', { type: 'checkbox', checked: known?.strict ?? true })
-    openDialog(words.grid.choices, [
-      h('label', { class: 'field' }, words.grid.choicesHint, source), h('label', { class: 'choice' }, strict, words.grid.strict)
-    ], {
-      label: words.grid.apply,
-      run: async () => { act({ do: 'choices', sheet, area, source: source.value, strict: strict.checked }) }
+    const [sheet, range, layout] = [model.view.sheet, model.range(), model.layout]
+    const source = h('input', {
+      type: 'text',
+      value: known?.source ?? '',
+      autocomplete: 'off',
+      autofocus: true,
+      placeholder: words.grid.choicesExample,
     })
+    const strict = h('input', { type: 'checkbox', checked: known?.strict ?? true })
+    openDialog(
+      words.grid.choices,
+      [
+        h('label', { class: 'field' }, words.grid.choicesHint, source),
+        h('label', { class: 'choice' }, strict, words.grid.strict),
+      ],
+      {
+        label: words.grid.apply,
+        run: async () => {
+          act({ do: 'choices', sheet, range, source: source.value, strict: strict.checked, layout_id: layout })
+        },
+      },
+    )
   }
 }

@@ -2,13 +2,14 @@
 
 import { openDialog } from '../ui/dialog'
 import { h, say, setAttribute } from '../ui/dom'
-import { menuButton, openMenu, type MenuItem } from '../ui/menu'
+import { type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { words } from '../words'
 import type { Axis } from './axis'
-import { HEAD, type Grid } from './grid'
-import type { Action, At, ChartChange, ChartKind, DataLayout, ShownChart } from './messages'
+import { type Grid, HEAD } from './grid'
 import type { Model } from './model'
-import { areaName, cellNamed } from './names'
+import { cellNamed, rangeName } from './names'
+import type { ChartKind, DataLayout, ShownChart } from './protocol'
+import type { At, ChartChange, Command } from './requests'
 
 /** Shortest way of the mouse that moves a chart, pixels. */
 const DRAG_MIN = 4
@@ -21,8 +22,8 @@ const SIZE_STEP = 20
 const WAYS: Record<string, At> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
 
 interface Handlers {
-  /** Sends an action. Returns false if that is not possible. */
-  act: (action: Action) => boolean
+  /** Sends a command. Returns false if that is not possible. */
+  act: (command: Command) => boolean
   /** The person has left the cells. */
   entered: () => void
 }
@@ -49,17 +50,21 @@ export class Charts {
   /** The chart that follows the mouse now. */
   private held: string | null = null
 
-  constructor (private readonly grid: Grid, private readonly model: Model, private readonly on: Handlers) {
+  constructor(
+    private readonly grid: Grid,
+    private readonly model: Model,
+    private readonly on: Handlers,
+  ) {
     grid.sheet.append(this.element)
   }
 
-  setCanWrite (canWrite: boolean): void {
+  setCanWrite(canWrite: boolean): void {
     this.canWrite = canWrite
     this.element.classList.toggle('is-fixed', !canWrite)
   }
 
   /** Shows these charts. Those without a picture keep theirs. */
-  take (charts: ShownChart[]): void {
+  take(charts: ShownChart[]): void {
     this.told = charts
     const ids = new Set(charts.map(({ id }) => id))
     for (const [id, { element, picture }] of this.drawn) {
@@ -88,20 +93,33 @@ export class Charts {
   }
 
   /** Takes back what the service has refused. */
-  reset (): void {
+  reset(): void {
     this.awaitsNew = false
     this.take(this.told)
   }
 
   /** Puts the charts to their cells. They scroll with the sheet, below headers and frozen lines. */
-  place (): void {
+  place(): void {
     if (this.drawn.size === 0) return
-    const { element: { scrollLeft, scrollTop }, side, fixed } = this.grid
+    const {
+      element: { scrollLeft, scrollTop },
+      side,
+      fixed,
+    } = this.grid
     const above = scrollTop > 0 ? scrollTop + HEAD + fixed.height : 0
     const before = scrollLeft > 0 ? scrollLeft + side + fixed.width : 0
     // Charts may reach beyond the last cells.
     this.element.style.clipPath = `inset(${above}px -${SIZE_MAX}px -${SIZE_MAX}px ${before}px)`
-    for (const [id, { chart: { at: [row, col], size: [width, height] }, element }] of this.drawn) {
+    for (const [
+      id,
+      {
+        chart: {
+          at: [row, col],
+          size: [width, height],
+        },
+        element,
+      },
+    ] of this.drawn) {
       if (id === this.held) continue
       const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
       element.style.transform = `translate(${left}px, ${top}px)`
@@ -111,53 +129,63 @@ export class Charts {
   }
 
   /** Entries for the menu of the cells. */
-  items (): MenuItem[] {
+  items(): MenuItem[] {
     const [first] = this.drawn.values()
     const insert = (): void => {
-      this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: this.model.view.sheet, area: this.model.area() })
+      this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: this.model.view.sheet, range: this.model.range() })
     }
     return [
-      ...this.canWrite ? [{ label: words.chart.insert, run: insert }] : [],
-      ...first === undefined ? [] : [{ label: words.chart.go, run: () => first.element.focus() }]
+      ...(this.canWrite ? [{ label: words.chart.insert, run: insert }] : []),
+      ...(first === undefined ? [] : [{ label: words.chart.go, run: () => first.element.focus() }]),
     ]
   }
 
-  private make (chart: ShownChart): Drawn {
+  private make(chart: ShownChart): Drawn {
     const { id } = chart
     const picture = h('img', { alt: '', draggable: 'false' })
     const problem = h('p', { class: 'quiet' })
     const corner = h('div', { class: 'chart-corner', onpointerdown: event => this.drag(id, event, true) })
     const more = menuButton(words.chart.actions, () => this.actions(id))
-    const element = h('div', {
-      class: 'grid-chart',
-      role: 'group',
-      tabindex: 0,
-      onfocusin: () => {
-        this.on.entered()
-        // A cell that was being edited has taken the focus back.
-        if (!element.contains(document.activeElement)) element.focus({ preventScroll: true })
+    const element = h(
+      'div',
+      {
+        class: 'grid-chart',
+        role: 'group',
+        tabindex: 0,
+        onfocusin: () => {
+          this.on.entered()
+          // A cell that was being edited has taken the focus back.
+          if (!element.contains(document.activeElement)) element.focus({ preventScroll: true })
+        },
+        onpointerdown: event => {
+          event.stopPropagation()
+          if (!more.contains(event.target as Node)) this.drag(id, event, false)
+        },
+        onclick: event => event.stopPropagation(),
+        ondblclick: event => {
+          event.stopPropagation()
+          this.edit(id)
+        },
+        oncontextmenu: event => {
+          event.preventDefault()
+          event.stopPropagation()
+          this.openMenu(id, event.clientX, event.clientY)
+        },
+        onkeydown: event => this.pressed(id, event),
       },
-      onpointerdown: event => {
-        event.stopPropagation()
-        if (!more.contains(event.target as Node)) this.drag(id, event, false)
-      },
-      onclick: event => event.stopPropagation(),
-      ondblclick: event => { event.stopPropagation(); this.edit(id) },
-      oncontextmenu: event => {
-        event.preventDefault()
-        event.stopPropagation()
-        this.openMenu(id, event.clientX, event.clientY)
-      },
-      onkeydown: event => this.pressed(id, event)
-    }, picture, problem, more, corner)
+      picture,
+      problem,
+      more,
+      corner,
+    )
     return { chart, element, picture, problem }
   }
 
-  private show ({ chart, element, picture, problem }: Drawn): void {
+  private show({ chart, element, picture, problem }: Drawn): void {
     const { kind, caption, series, svg } = chart
     setAttribute(element, 'aria-label', words.chart.described(caption, words.chart.kinds[kind], series))
     if (this.canWrite) setAttribute(element, 'aria-description', words.chart.keys)
-    const reason = chart.problem === undefined ? '' : words.chart.problems[chart.problem] ?? words.chart.problems.range!
+    const reason = chart.problem === undefined ? '' : (words.chart.problems[chart.problem] ?? words.chart.problems.range!)
     say(problem, [chart.title, reason].filter(Boolean).join(': '))
     problem.hidden = reason === ''
     picture.hidden = reason !== ''
@@ -167,32 +195,32 @@ export class Charts {
     picture.src = URL.createObjectURL(new Blob([svg], { type: 'image/svg+xml' }))
   }
 
-  private actions (id: string): MenuItem[] {
+  private actions(id: string): MenuItem[] {
     if (!this.canWrite) return []
     return [
       { label: words.chart.edit, run: () => this.edit(id) },
-      { label: words.chart.remove, isDangerous: true, run: () => this.remove(id) }
+      { label: words.chart.remove, isDangerous: true, run: () => this.remove(id) },
     ]
   }
 
-  private openMenu (id: string, x: number, y: number): void {
+  private openMenu(id: string, x: number, y: number): void {
     const items = this.actions(id)
     const focus = (): void => this.drawn.get(id)?.element.focus()
     if (items.length > 0) openMenu(words.chart.actions, items, { left: x, right: x, top: y, bottom: y }, { focus })
   }
 
-  private remove (id: string): void {
+  private remove(id: string): void {
     this.on.act({ do: 'delete_chart', sheet: this.model.view.sheet, chart: id })
   }
 
-  private change (id: string, change: ChartChange): void {
+  private change(id: string, change: ChartChange): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined || Object.keys(change).length === 0) return
     this.on.act({ do: 'change_chart', sheet: this.model.view.sheet, chart: id, ...change })
   }
 
   /** Moves a chart to a cell. It is there at once. */
-  private move (id: string, to: At): void {
+  private move(id: string, to: At): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
     const { rows, cols } = this.model
@@ -202,7 +230,7 @@ export class Charts {
     this.place()
   }
 
-  private resize (id: string, width: number, height: number): void {
+  private resize(id: string, width: number, height: number): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
     const size = [width, height].map(pixels => Math.round(Math.min(SIZE_MAX, Math.max(SIZE_MIN, pixels)))) as [number, number]
@@ -212,14 +240,20 @@ export class Charts {
   }
 
   /** Lets a chart, or its lower right corner, follow the mouse. */
-  private drag (id: string, start: PointerEvent, isCorner: boolean): void {
+  private drag(id: string, start: PointerEvent, isCorner: boolean): void {
     start.stopPropagation()
     const drawn = this.drawn.get(id)
     if (drawn === undefined || start.button !== 0) return
     drawn.element.focus({ preventScroll: true })
     if (!this.canWrite || (start.pointerType === 'touch' && !isCorner)) return
     start.preventDefault()
-    const { element, chart: { at: [row, col], size: [width, height] } } = drawn
+    const {
+      element,
+      chart: {
+        at: [row, col],
+        size: [width, height],
+      },
+    } = drawn
     const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
     const way = (event: PointerEvent): At => [event.clientX - start.clientX, event.clientY - start.clientY]
     const move = (event: PointerEvent): void => {
@@ -248,21 +282,30 @@ export class Charts {
     addEventListener('pointercancel', stop)
   }
 
-  private pressed (id: string, event: KeyboardEvent): void {
+  private pressed(id: string, event: KeyboardEvent): void {
     const { key, shiftKey, ctrlKey, metaKey } = event
     // These shortcuts are for the whole sheet.
     if ((ctrlKey || metaKey) && /^[fgpyz]$/i.test(key)) return
     event.stopPropagation()
     const drawn = this.drawn.get(id)
     if (drawn === undefined || event.target !== drawn.element) return
-    const { chart: { at: [row, col], size: [width, height] }, element } = drawn
+    const {
+      chart: {
+        at: [row, col],
+        size: [width, height],
+      },
+      element,
+    } = drawn
     const way = WAYS[key]
     if (key === 'Escape') this.grid.focus()
     else if (!this.canWrite) return
     else if (way !== undefined && shiftKey) this.resize(id, width + way[1] * SIZE_STEP, height + way[0] * SIZE_STEP)
     else if (way !== undefined) {
       const { rows, cols } = this.model
-      this.move(id, [way[0] === 0 ? row : rows.next(row, way[0] as 1 | -1), way[1] === 0 ? col : cols.next(col, way[1] as 1 | -1)])
+      this.move(id, [
+        way[0] === 0 ? row : rows.next(row, way[0] as 1 | -1),
+        way[1] === 0 ? col : cols.next(col, way[1] as 1 | -1),
+      ])
       element.scrollIntoView({ block: 'nearest', inline: 'nearest' })
     } else if (key === 'Enter' || key === 'F2') this.edit(id)
     else if (key === 'Delete' || key === 'Backspace') this.remove(id)
@@ -274,7 +317,7 @@ export class Charts {
   }
 
   /** Asks for kind, title and cells. Only what is changed is sent. */
-  private edit (id: string): void {
+  private edit(id: string): void {
     const chart = this.drawn.get(id)?.chart
     if (chart === undefined || !this.canWrite) return
     const text = (label: string, value: string): [HTMLElement, HTMLInputElement] => {
@@ -285,9 +328,11 @@ export class Charts {
       const input = h('input', { type: 'checkbox', checked: isOn })
       return [h('label', { class: 'check' }, input, label), input]
     }
-    const kinds = Object.entries(words.chart.kinds).map(([kind, label]) => h('option', { value: kind, selected: kind === chart.kind }, label))
+    const kinds = Object.entries(words.chart.kinds).map(([kind, label]) =>
+      h('option', { value: kind, selected: kind === chart.kind }, label),
+    )
     const kind = h('select', { autofocus: true }, ...kinds)
-    const cells = chart.area === undefined ? '' : areaName(chart.area)
+    const cells = chart.range === undefined ? '' : rangeName(chart.range)
     const [titleField, title] = text(words.chart.title, chart.title)
     const [cellsField, range] = text(words.chart.cells, cells)
     const [rowField, row] = check(words.chart.headerRow, chart.layout.header_row)
@@ -298,18 +343,20 @@ export class Charts {
       const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
       if (kind.value !== chart.kind) change.kind = kind.value as ChartKind
       if (title.value.trim() !== chart.title) change.title = title.value.trim()
-      if (range.value.trim() !== cells) change.area = this.area(range.value)
+      if (range.value.trim() !== cells) change.range = this.range(range.value)
       if (JSON.stringify(layout) !== JSON.stringify(chart.layout)) change.layout = layout
       this.change(id, change)
     }
-    const dialog = openDialog(words.chart.edit, [
-      h('label', { class: 'field' }, words.chart.kind, kind), titleField, cellsField, rowField, colField, seriesField
-    ], { label: words.grid.apply, run })
+    const dialog = openDialog(
+      words.chart.edit,
+      [h('label', { class: 'field' }, words.chart.kind, kind), titleField, cellsField, rowField, colField, seriesField],
+      { label: words.grid.apply, run },
+    )
     dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())
   }
 
   /** The cells with an address such as `A1:C9`. */
-  private area (address: string): NonNullable<ChartChange['area']> {
+  private range(address: string): NonNullable<ChartChange['range']> {
     const corners = address.split(':').map(cellNamed)
     const [one, other = one] = corners
     const { rows, cols } = this.model
@@ -320,7 +367,7 @@ export class Charts {
 }
 
 /** The line whose start is nearest. */
-function nearest (axis: Axis, pixels: number): number {
+function nearest(axis: Axis, pixels: number): number {
   const line = axis.lineAt(pixels)
   return pixels - axis.offset(line) > axis.size(line) / 2 ? axis.next(line, 1) : line
 }

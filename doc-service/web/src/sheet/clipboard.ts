@@ -7,10 +7,13 @@ import { words } from '../words'
 import { shortcut } from './menu'
 
 /** The forms of copied cells. */
-export interface Forms { text: string, html: string }
+export interface Forms {
+  text: string
+  html: string
+}
 
-/** Puts cells on the clipboard as soon as the service has sent them. Call this inside the person's action. */
-export async function writeForms (forms: Promise<Forms>): Promise<void> {
+/** Puts cells on the clipboard as soon as the service has sent them. Call this inside the person's command. */
+export async function writeForms(forms: Promise<Forms>): Promise<void> {
   // Without a secure connection, browsers have no clipboard for pages. An event of "copy" works there too.
   if (window.isSecureContext && typeof ClipboardItem !== 'undefined') {
     const blob = async (type: string, form: keyof Forms): Promise<Blob> => new Blob([(await forms)[form]], { type })
@@ -35,7 +38,7 @@ export async function writeForms (forms: Promise<Forms>): Promise<void> {
 }
 
 /** Reads the clipboard for "Paste" in a menu. `null` if the person cancels. */
-export async function readForms (): Promise<{ text: string, html?: string } | null> {
+export async function readForms(): Promise<{ text: string; html?: string } | null> {
   try {
     const [item] = await navigator.clipboard.read()
     if (item === undefined) return { text: '' }
@@ -49,7 +52,7 @@ export async function readForms (): Promise<{ text: string, html?: string } | nu
 }
 
 /** Lets the person paste into a field. That works over plain http too, and on a phone, which has no keys for it. */
-async function askToPaste (): Promise<Forms | null> {
+async function askToPaste(): Promise<Forms | null> {
   return await new Promise(resolve => {
     let forms: Forms | null = null
     const onpaste = (event: ClipboardEvent): void => {
@@ -59,7 +62,8 @@ async function askToPaste (): Promise<Forms | null> {
     }
     const field = h('input', { type: 'text', autocomplete: 'off', autofocus: true, onpaste })
     const dialog = openDialog(words.grid.paste, [
-      h('label', { class: 'field' }, words.grid.pasteHere, field), h('p', { class: 'hint' }, words.grid.pasteHint(shortcut('V')))
+      h('label', { class: 'field' }, words.grid.pasteHere, field),
+      h('p', { class: 'hint' }, words.grid.pasteHint(shortcut('V'))),
     ])
     dialog.addEventListener('close', () => resolve(forms))
   })
@@ -69,8 +73,10 @@ async function askToPaste (): Promise<Forms | null> {
 export const withPlainLineEnds = (text: string): string => text.replaceAll('\r\n', '\n')
 
 /** Listens to copy, cut and paste. `isOurs` tells if they are for the grid. Returns how to stop. */
-export function onClipboard (
-  isOurs: (target: EventTarget | null) => boolean, copy: (cut: boolean) => void, paste: (forms: Forms, at: number) => void
+export function onClipboard(
+  isOurs: (target: EventTarget | null) => boolean,
+  copy: (cut: boolean) => void,
+  paste: (forms: Forms, at: number) => void,
 ): () => void {
   const copied = (event: ClipboardEvent): void => {
     if (!isOurs(event.target)) return

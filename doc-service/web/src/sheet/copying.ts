@@ -4,17 +4,17 @@ import { fill, h, say } from '../ui/dom'
 import { hold } from '../ui/type-ahead'
 import { words } from '../words'
 import type { Answers } from './answers'
-import { withPlainLineEnds, writeForms, type Forms } from './clipboard'
+import { type Forms, withPlainLineEnds, writeForms } from './clipboard'
 import { shortcut } from './menu'
-import type { Action, Area, Frame, Question } from './messages'
-import { rectangle, type Model } from './model'
+import { type Model, rectangle } from './model'
 import { tableOf } from './paper'
+import type { Command, Question, Range, Update } from './requests'
 
 interface Page {
   model: Model
   answers: Answers
   ask: (question: Question) => void
-  act: (action: Action) => boolean
+  act: (command: Command) => boolean
   say: (text: string) => void
 }
 
@@ -25,19 +25,19 @@ export class Copying {
   /** The answer to the last question for forms. */
   private answer: Forms | undefined
   /** The last copy, and the time from which the clipboard had it. */
-  private copied: { forms: Forms, since: number } | null = null
+  private copied: { forms: Forms; since: number } | null = null
 
-  constructor (private readonly page: Page) {}
+  constructor(private readonly page: Page) {}
 
-  take ({ copied }: Frame): void {
+  take({ copied }: Update): void {
     this.answer = copied ?? this.answer
   }
 
   /** Input is held until the clipboard has the cells. */
-  copy (cut: boolean): void {
+  copy(cut: boolean): void {
     const { model } = this.page
     const { top, bottom, left, right } = rectangle(model.selection)
-    const [forms, release] = [this.formsOf(model.area(), cut, false), hold()]
+    const [forms, release] = [this.formsOf(model.range(), cut, false), hold()]
     const written = async (): Promise<void> => {
       try {
         await writeForms(forms)
@@ -52,16 +52,29 @@ export class Copying {
   }
 
   /** `at` is the time at which the clipboard had these forms. A copy that was on its way then is newer. */
-  paste (forms: { text: string, html?: string }, at = performance.now()): void {
+  paste(forms: { text: string; html?: string }, at = performance.now()): void {
     const { text, html = '' } = this.copied !== null && at < this.copied.since ? this.copied.forms : forms
     if (text === '' && html === '') return
     const { model, act } = this.page
-    act({ do: 'paste', sheet: model.view.sheet, area: model.area(), text: withPlainLineEnds(text), ...html === '' ? {} : { html } })
+    act({
+      do: 'paste',
+      sheet: model.view.sheet,
+      range: model.range(),
+      text: withPlainLineEnds(text),
+      ...(html === '' ? {} : { html }),
+    })
   }
 
-  async print (): Promise<void> {
+  async print(): Promise<void> {
     const { rows, cols } = this.page.model
-    const forms = await this.formsOf([[0, 0], [rows.count - 1, cols.count - 1]], false, true).catch(() => null)
+    const forms = await this.formsOf(
+      [
+        [0, 0],
+        [rows.count - 1, cols.count - 1],
+      ],
+      false,
+      true,
+    ).catch(() => null)
     if (forms === null) return
     const hint = this.paper.textContent
     fill(this.paper, tableOf(forms.html))
@@ -69,11 +82,11 @@ export class Copying {
     fill(this.paper, hint)
   }
 
-  private async formsOf (area: Area, cut: boolean, print: boolean): Promise<Forms> {
+  private async formsOf(range: Range, cut: boolean, print: boolean): Promise<Forms> {
     const { model, answers, ask } = this.page
     this.answer = undefined
-    ask({ do: 'copy', sheet: model.view.sheet, area, cut, print })
-    if (!await answers.all()) this.page.say(words.grid.notOffline)
+    ask({ do: 'copy', sheet: model.view.sheet, range, cut, print })
+    if (!(await answers.all())) this.page.say(words.grid.notOffline)
     if (this.answer === undefined) throw new Error('the service has not copied')
     return this.answer
   }

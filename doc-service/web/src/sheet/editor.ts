@@ -3,12 +3,19 @@
 import { h } from '../ui/dom'
 import { words } from '../words'
 import { FormulaHelp } from './help'
-import type { At, Cell } from './messages'
 import type { Selection } from './model'
-import { areaName, cellName } from './names'
+import { cellName, rangeName } from './names'
+import type { FollowedDraft } from './protocol'
+import type { At, Cell, Question } from './requests'
 
 /** The cell that is edited. It keeps its ids when others insert rows. */
-export interface Target { sheet: string, cell: Cell, at: At }
+export interface Target {
+  sheet: string
+  cell: Cell
+  at: At
+  /** The layout whose addresses the text uses. */
+  layout: number | undefined
+}
 
 /** What follows when a text is entered: the selection moves, or stays. */
 export type Step = 'up' | 'down' | 'left' | 'right' | null
@@ -20,7 +27,7 @@ interface Handlers {
   /** An arrow points at the next cell for the formula. */
   pointOn: (way: NonNullable<Step>, extend: boolean) => void
   /** Changes the `$` of the reference at the caret. */
-  turnDollars: (text: string, caret: number) => [string, number] | null
+  cycleAbsolute: (text: string, caret: number) => [string, number] | null
   /** The person is in the formula bar, which does not have the content of the cell yet. */
   needsContent: () => void
   /** The field must be placed anew. */
@@ -31,9 +38,22 @@ const ARROWS: Record<string, Step> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLe
 
 /** Both fields. */
 export class Editor {
-  readonly bar = h('textarea', { class: 'formula', rows: 1, 'aria-label': words.grid.content, spellcheck: 'false', autocapitalize: 'off' })
+  readonly bar = h('textarea', {
+    class: 'formula',
+    rows: 1,
+    'aria-label': words.grid.content,
+    spellcheck: 'false',
+    autocapitalize: 'off',
+  })
   readonly help = new FormulaHelp(field => this.typed(field))
-  readonly field = h('textarea', { class: 'grid-editor', rows: 1, 'aria-label': words.grid.cell, hidden: true, spellcheck: 'false', autocapitalize: 'off' })
+  readonly field = h('textarea', {
+    class: 'grid-editor',
+    rows: 1,
+    'aria-label': words.grid.cell,
+    hidden: true,
+    spellcheck: 'false',
+    autocapitalize: 'off',
+  })
   /** `replace`: the person typed over the cell, and arrows enter the text. `change`: arrows move the caret. */
   private mode: 'idle' | 'replace' | 'change' = 'idle'
   private target: Target | null = null
@@ -42,11 +62,11 @@ export class Editor {
   /** True if an edit in the bar began before the content was known. */
   private isEarly = false
   /** The reference that was last made by pointing at cells. */
-  private pointed: { start: number, end: number, cells: Selection } | null = null
+  private pointed: { start: number; end: number; cells: Selection } | null = null
   private canWrite = false
   private caretSeen = 0
 
-  constructor (private readonly on: Handlers) {
+  constructor(private readonly on: Handlers) {
     for (const field of [this.bar, this.field]) {
       field.addEventListener('input', () => this.typed(field))
       field.addEventListener('keydown', event => this.pressed(event))
@@ -63,22 +83,22 @@ export class Editor {
     this.bar.readOnly = true
   }
 
-  get isEditing (): boolean {
+  get isEditing(): boolean {
     return this.mode !== 'idle'
   }
 
   /** The edited cell. */
-  get cell (): Target | null {
+  get cell(): Target | null {
     return this.target
   }
 
-  setCanWrite (canWrite: boolean): void {
+  setCanWrite(canWrite: boolean): void {
     this.canWrite = canWrite
     this.bar.readOnly = !canWrite
   }
 
   /** Shows the content of the active cell, unless one is being edited. `null` if it is not known yet. */
-  show (target: Target | null, text: string | null): void {
+  show(target: Target | null, text: string | null): void {
     if (this.isEditing && (!this.isEarly || text === null)) return
     // Only an input method can have written there meanwhile.
     this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
@@ -88,12 +108,12 @@ export class Editor {
   }
 
   /** Gives the focus to the open field. */
-  focus (): void {
+  focus(): void {
     this.focused.focus()
   }
 
   /** Begins to edit. `text` replaces the content of the cell. */
-  begin (text: string | null): void {
+  begin(text: string | null): void {
     if (!this.canWrite || this.target === null) return
     if (text !== null) this.set(text)
     this.start(text === null ? 'change' : 'replace')
@@ -105,7 +125,7 @@ export class Editor {
   }
 
   /** Shows a text again that was refused. */
-  reopen (target: Target, text: string): void {
+  reopen(target: Target, text: string): void {
     this.target = target
     this.offered = null
     this.begin(text)
@@ -113,8 +133,11 @@ export class Editor {
   }
 
   /** Places the field over its cell. It grows with its text, up to a width of `most` pixels. */
-  place ({ left, top, width, height }: { left: number, top: number, width: number, height: number }, most: number): void {
-    const { field, field: { style } } = this
+  place({ left, top, width, height }: { left: number; top: number; width: number; height: number }, most: number): void {
+    const {
+      field,
+      field: { style },
+    } = this
     style.transform = `translate(${left}px, ${top}px)`
     style.width = `${width + 1}px`
     style.height = `${height + 1}px`
@@ -124,7 +147,7 @@ export class Editor {
   }
 
   /** Enters the text, and moves the selection. */
-  enter (step: Step = null, key = ''): void {
+  enter(step: Step = null, key = ''): void {
     if (!this.isEditing || this.target === null) return
     const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
     this.stop()
@@ -134,13 +157,13 @@ export class Editor {
     this.on.ended(target, step, key)
   }
 
-  cancel (): void {
+  cancel(): void {
     this.stop()
     if (this.target !== null) this.on.ended(this.target, null, '')
   }
 
   /** True if a click at a cell puts the cell into the formula. */
-  get awaitsCells (): boolean {
+  get awaitsCells(): boolean {
     if (!this.isEditing || !this.bar.value.startsWith('=')) return false
     const before = this.bar.value.slice(0, this.caret)
     const isInText = before.split('"').length % 2 === 0
@@ -148,40 +171,76 @@ export class Editor {
   }
 
   /** The cells that were last put into the formula by pointing. */
-  get pointedAt (): Selection | null {
+  get pointedAt(): Selection | null {
     return this.pointed?.cells ?? null
   }
 
   /** Puts cells into the formula. Without a sheet, they are in the sheet of the formula. */
-  point (area: [At, At], sheet: string | null): void {
+  point(range: [At, At], sheet: string | null): void {
     const { start, end } = this.pointed ?? { start: this.caret, end: this.caret }
     const text = this.bar.value
-    const quoted = sheet === null ? '' : /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(sheet) ? `${sheet}!` : `'${sheet.replaceAll("'", "''")}'!`
-    const reference = quoted + areaName(area)
+    const quoted =
+      sheet === null ? '' : /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(sheet) ? `${sheet}!` : `'${sheet.replaceAll("'", "''")}'!`
+    const reference = quoted + rangeName(range)
     const field = this.focused
     this.set(text.slice(0, start) + reference + text.slice(end))
     field.focus()
     field.setSelectionRange(start + reference.length, start + reference.length)
-    this.pointed = { start, end: start + reference.length, cells: { active: area[0], extent: area[1] } }
+    this.pointed = { start, end: start + reference.length, cells: { active: range[0], extent: range[1] } }
     this.on.resized()
     this.help.show(field)
   }
 
+  /** Rows or columns have moved. Returns the request for the new addresses, if a formula is open. */
+  moveTo(layout: number): Question | null {
+    const {
+      target,
+      focused: { value: text, selectionStart: from, selectionEnd: to },
+    } = this
+    if (target === null || target.layout === layout) return null
+    if (!this.isEditing || !text.startsWith('=')) {
+      target.layout = layout
+      return null
+    }
+    const mark = (index: number): number => [...text.slice(0, index)].length
+    return {
+      do: 'draft',
+      sheet: target.sheet,
+      text,
+      marks: [mark(from), mark(to), mark(this.pointed?.start ?? 0)],
+      layout_id: target.layout,
+    }
+  }
+
+  /** Takes the open formula with its new addresses, unless the person has changed it meanwhile. */
+  follow({ sent, sent_in: layout, text, marks, layout_id: now }: FollowedDraft): void {
+    const { target, focused, pointed } = this
+    if (!this.isEditing || target?.layout !== layout || focused.value !== sent) return
+    target.layout = now
+    if (text === sent) return
+    const [from = 0, to = 0, start = 0] = marks.map(mark => [...text].slice(0, mark).join('').length)
+    if (this.offered === sent) this.offered = text
+    this.set(text)
+    focused.setSelectionRange(from, to)
+    if (pointed !== null) this.pointed = { ...pointed, start, end: to }
+    this.on.resized()
+  }
+
   /** The field with the caret. */
-  private get focused (): HTMLTextAreaElement {
+  private get focused(): HTMLTextAreaElement {
     return this.field.hidden ? this.bar : this.field
   }
 
-  private get caret (): number {
+  private get caret(): number {
     return this.focused.selectionStart
   }
 
-  private start (mode: 'replace' | 'change'): void {
+  private start(mode: 'replace' | 'change'): void {
     this.mode = mode
     this.pointed = null
   }
 
-  private stop (): void {
+  private stop(): void {
     this.mode = 'idle'
     this.isEarly = false
     this.pointed = null
@@ -189,11 +248,11 @@ export class Editor {
     this.help.hide()
   }
 
-  private set (text: string): void {
+  private set(text: string): void {
     if (this.bar.value !== text || this.field.value !== text) this.bar.value = this.field.value = text
   }
 
-  private typed (field: HTMLTextAreaElement): void {
+  private typed(field: HTMLTextAreaElement): void {
     if (!this.isEditing) this.start('change')
     this.pointed = null
     const other = field === this.bar ? this.field : this.bar
@@ -204,12 +263,12 @@ export class Editor {
   }
 
   /** The caret may be among other arguments now. */
-  private moved (field: HTMLTextAreaElement): void {
+  private moved(field: HTMLTextAreaElement): void {
     if (this.isEditing && field.selectionStart !== this.caretSeen) this.help.show(field)
     this.caretSeen = field.selectionStart
   }
 
-  private pressed (event: KeyboardEvent): void {
+  private pressed(event: KeyboardEvent): void {
     // Keys of an input method are its own.
     if (event.isComposing || !this.isEditing) return
     const step = this.stepOf(event)
@@ -218,7 +277,7 @@ export class Editor {
     else if (event.key === 'Escape') this.cancel()
     else if (event.key === 'Enter' && event.altKey) this.insertLine()
     else if (event.key === 'F2') this.mode = this.mode === 'replace' ? 'change' : 'replace'
-    else if (event.key === 'F4') this.turnDollars()
+    else if (event.key === 'F4') this.cycleAbsolute()
     else if (arrow && this.awaitsCells) this.on.pointOn(arrow, event.shiftKey)
     else if (step !== undefined) this.enter(step, event.key)
     else return
@@ -226,22 +285,22 @@ export class Editor {
     event.stopPropagation()
   }
 
-  private stepOf ({ key, shiftKey }: KeyboardEvent): Step | undefined {
+  private stepOf({ key, shiftKey }: KeyboardEvent): Step | undefined {
     if (key === 'Enter') return shiftKey ? 'up' : 'down'
     if (key === 'Tab') return shiftKey ? 'left' : 'right'
     return this.mode === 'replace' && !shiftKey ? ARROWS[key] : undefined
   }
 
-  private turnDollars (): void {
+  private cycleAbsolute(): void {
     const field = this.focused
-    const turned = this.on.turnDollars(field.value, field.selectionStart)
+    const turned = this.on.cycleAbsolute(field.value, field.selectionStart)
     if (turned === null) return
     field.value = turned[0]
     field.setSelectionRange(turned[1], turned[1])
     this.typed(field)
   }
 
-  private insertLine (): void {
+  private insertLine(): void {
     const field = this.focused
     field.setRangeText('\n', field.selectionStart, field.selectionEnd, 'end')
     this.typed(field)
@@ -249,4 +308,4 @@ export class Editor {
 }
 
 /** The name of a target for the name box. */
-export const targetName = (target: Target | null): string => target === null ? '' : cellName(target.at)
+export const targetName = (target: Target | null): string => (target === null ? '' : cellName(target.at))

@@ -3,7 +3,7 @@
 import { h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { words } from '../words'
-import type { Query } from './messages'
+import type { Query } from './requests'
 
 interface Handlers {
   /** Finds the next cell. With `isNew`, the active cell counts too. */
@@ -14,43 +14,75 @@ interface Handlers {
 }
 
 /** Adds the number of cells that are passed over because they are hidden. */
-const withHidden = (text: string, cells: number): string => cells === 0 ? text : `${text}, ${words.grid.hiddenCells(cells)}`
+const withHidden = (text: string, cells: number): string => (cells === 0 ? text : `${text}, ${words.grid.hiddenCells(cells)}`)
 
 type Option = Exclude<keyof Query, 'text'>
 
 /** The fields with their buttons. Enter goes to the next cell, Escape closes. */
 export class FindBar {
   readonly element: HTMLElement
-  private readonly input = this.field(words.grid.find, () => this.find(false, true), event => this.find(event.shiftKey, false))
-  private readonly with = this.field(words.grid.replaceWith, () => {}, () => this.replace(false))
+  private readonly input = this.field(
+    words.grid.find,
+    () => this.find(false, true),
+    event => this.find(event.shiftKey, false),
+  )
+  private readonly with = this.field(
+    words.grid.replaceWith,
+    () => {},
+    () => this.replace(false),
+  )
   private readonly result = h('span', { class: 'quiet', role: 'status' })
   private readonly options: Record<Option, HTMLInputElement> = {
-    match_case: this.option(), whole_cell: this.option(), formulas: this.option(), all_sheets: this.option()
+    match_case: this.option(),
+    whole_cell: this.option(),
+    formulas: this.option(),
+    all_sheets: this.option(),
   }
 
   private readonly writing: HTMLElement
   /** True if "Replace all" came last. The late answer to a search must not hide its result. */
   private replacedAll = false
 
-  constructor (private readonly on: Handlers) {
+  constructor(private readonly on: Handlers) {
     const button = (label: string, name: 'up' | 'down' | 'close', run: () => void): HTMLElement =>
       h('button', { type: 'button', class: 'plain', 'aria-label': label, title: label, onclick: run }, icon(name))
     const { replace, options } = words.grid
-    this.writing = h('div', { class: 'find-row' }, this.with,
+    this.writing = h(
+      'div',
+      { class: 'find-row' },
+      this.with,
       h('button', { type: 'button', onclick: () => this.replace(false) }, replace.one),
-      h('button', { type: 'button', onclick: () => this.replace(true) }, replace.all))
-    const left = (event: KeyboardEvent): void => { if (event.key === 'Escape') { event.preventDefault(); this.close() } }
-    this.element = h('div', { class: 'sheet-find', role: 'search', hidden: true, onkeydown: left },
-      h('div', { class: 'find-row' }, this.input, this.result,
+      h('button', { type: 'button', onclick: () => this.replace(true) }, replace.all),
+    )
+    const left = (event: KeyboardEvent): void => {
+      if (event.key === 'Escape') {
+        event.preventDefault()
+        this.close()
+      }
+    }
+    this.element = h(
+      'div',
+      { class: 'sheet-find', role: 'search', hidden: true, onkeydown: left },
+      h(
+        'div',
+        { class: 'find-row' },
+        this.input,
+        this.result,
         button(words.editor.previous!, 'up', () => this.find(true, false)),
         button(words.editor.next!, 'down', () => this.find(false, false)),
-        button(words.close, 'close', () => this.close())),
+        button(words.close, 'close', () => this.close()),
+      ),
       this.writing,
-      h('div', { class: 'find-row' }, ...Object.entries(this.options).map(([name, box]) => h('label', {}, box, options[name as Option]))))
+      h(
+        'div',
+        { class: 'find-row' },
+        ...Object.entries(this.options).map(([name, box]) => h('label', {}, box, options[name as Option])),
+      ),
+    )
   }
 
   /** Who may only read cannot replace. */
-  open (canWrite: boolean): void {
+  open(canWrite: boolean): void {
     this.writing.hidden = !canWrite
     this.element.hidden = false
     this.input.focus()
@@ -58,18 +90,18 @@ export class FindBar {
   }
 
   /** Shows which match is selected, from 1, and how many there are. */
-  show ([number, count, hidden]: [number, number, number]): void {
+  show([number, count, hidden]: [number, number, number]): void {
     if (this.replacedAll) return
     const found = count === 0 ? words.grid.notFound : words.grid.found(number, count)
     say(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
   }
 
   /** Shows how many cells have changed. */
-  showReplaced ([cells, hidden]: [number, number]): void {
+  showReplaced([cells, hidden]: [number, number]): void {
     if (this.replacedAll) say(this.result, withHidden(words.grid.replaced(cells), hidden))
   }
 
-  private field (label: string, typed: () => void, entered: (event: KeyboardEvent) => void): HTMLInputElement {
+  private field(label: string, typed: () => void, entered: (event: KeyboardEvent) => void): HTMLInputElement {
     const pressed = (event: KeyboardEvent): void => {
       if (event.isComposing) return
       if (event.key === 'Enter') entered(event)
@@ -77,31 +109,37 @@ export class FindBar {
       event.preventDefault()
     }
     return h('input', {
-      type: 'text', 'aria-label': label, placeholder: label, autocomplete: 'off', spellcheck: 'false', oninput: typed, onkeydown: pressed
+      type: 'text',
+      'aria-label': label,
+      placeholder: label,
+      autocomplete: 'off',
+      spellcheck: 'false',
+      oninput: typed,
+      onkeydown: pressed,
     })
   }
 
-  private option (): HTMLInputElement {
+  private option(): HTMLInputElement {
     return h('input', { type: 'checkbox', onchange: () => this.find(false, true) })
   }
 
-  private get query (): Query {
+  private get query(): Query {
     const chosen = Object.entries(this.options).map(([name, box]) => [name, box.checked])
-    return { text: this.input.value, ...Object.fromEntries(chosen) as Record<Option, boolean> }
+    return { text: this.input.value, ...(Object.fromEntries(chosen) as Record<Option, boolean>) }
   }
 
-  private find (back: boolean, isNew: boolean): void {
+  private find(back: boolean, isNew: boolean): void {
     this.replacedAll = false
     this.on.find(this.query, back, isNew)
   }
 
-  private replace (isAll: boolean): void {
+  private replace(isAll: boolean): void {
     if (this.input.value === '') return
     this.replacedAll = isAll
     this.on.replace(this.query, this.with.value, isAll)
   }
 
-  private close (): void {
+  private close(): void {
     this.element.hidden = true
     this.on.closed()
   }

@@ -12,8 +12,12 @@ export interface FormulaFunction {
 }
 
 /** All functions, the short names first: they are the common ones. */
-export const FUNCTIONS: FormulaFunction[] = table.trim().split('\n').map(line => {
-  const [name = '', ...rest] = line.split('\t')
-  const [parameters = '', result = ''] = locale.startsWith('es') ? rest.slice(2) : rest
-  return { name, parameters: parameters === '' ? [] : parameters.split(', '), result }
-}).sort((one, other) => one.name.length - other.name.length)
+export const FUNCTIONS: FormulaFunction[] = table
+  .trim()
+  .split('\n')
+  .map(line => {
+    const [name = '', ...rest] = line.split('\t')
+    const [parameters = '', result = ''] = locale.startsWith('es') ? rest.slice(2) : rest
+    return { name, parameters: parameters === '' ? [] : parameters.split(', '), result }
+  })
+  .sort((one, other) => one.name.length - other.name.length)

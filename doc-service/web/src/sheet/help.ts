@@ -3,8 +3,8 @@
 import { fill, h, setAttribute } from '../ui/dom'
 import { words } from '../words'
 import { parameterAt, placeIn } from './caret'
-import { FUNCTIONS, type FormulaFunction } from './functions'
-import type { ShownName } from './messages'
+import { type FormulaFunction, FUNCTIONS } from './functions'
+import type { ShownName } from './protocol'
 
 /** Most names that are offered at once. */
 const OFFERED_MAX = 7
@@ -29,10 +29,10 @@ export class FormulaHelp {
   names: () => ShownName[] = () => []
 
   /** `completed` is called when a name was put into a field. */
-  constructor (private readonly completed: (field: HTMLTextAreaElement) => void) {}
+  constructor(private readonly completed: (field: HTMLTextAreaElement) => void) {}
 
   /** Shows what helps at the caret of a field. */
-  show (field: HTMLTextAreaElement): void {
+  show(field: HTMLTextAreaElement): void {
     this.field = field
     if (!field.value.startsWith('=')) return this.hide()
     if (field.value === this.unwanted) return
@@ -54,7 +54,7 @@ export class FormulaHelp {
     else this.hide()
   }
 
-  hide (): void {
+  hide(): void {
     this.element.hidden = true
     this.offered = []
     this.tellReader()
@@ -62,7 +62,7 @@ export class FormulaHelp {
   }
 
   /** Handles a key of the field. Returns false if it means nothing here. */
-  pressed (event: KeyboardEvent): boolean {
+  pressed(event: KeyboardEvent): boolean {
     if (this.element.hidden || event.shiftKey || event.ctrlKey || event.metaKey || event.altKey) return false
     if (event.key === 'Escape') {
       this.unwanted = this.field?.value ?? null
@@ -82,40 +82,53 @@ export class FormulaHelp {
     return true
   }
 
-  private offer (names: Offered[]): void {
+  private offer(names: Offered[]): void {
     this.offered = names
     this.chosen = 0
     this.drawList()
   }
 
-  private drawList (): void {
-    fill(this.element, h('ul', { id: LIST_ID, role: 'listbox', 'aria-label': words.grid.functions },
-      ...this.offered.map(({ name, result }, index) => h('li', {
-        role: 'option', id: `${LIST_ID}-${index}`, 'aria-selected': String(index === this.chosen)
-      }, h('b', {}, name), h('span', {}, result)))))
+  private drawList(): void {
+    fill(
+      this.element,
+      h(
+        'ul',
+        { id: LIST_ID, role: 'listbox', 'aria-label': words.grid.functions },
+        ...this.offered.map(({ name, result }, index) =>
+          h(
+            'li',
+            { role: 'option', id: `${LIST_ID}-${index}`, 'aria-selected': String(index === this.chosen) },
+            h('b', {}, name),
+            h('span', {}, result),
+          ),
+        ),
+      ),
+    )
     this.open()
   }
 
-  private explain (name: string, argument: number): void {
+  private explain(name: string, argument: number): void {
     const found = FUNCTIONS.find(one => one.name === name)
     if (found === undefined) return this.hide()
     this.offered = []
     const { parameters, result } = found
     const current = parameterAt(parameters, argument)
-    const list = parameters.flatMap((parameter, index) =>
-      [index > 0 ? ', ' : '', index === current ? h('b', {}, parameter) : parameter])
+    const list = parameters.flatMap((parameter, index) => [
+      index > 0 ? ', ' : '',
+      index === current ? h('b', {}, parameter) : parameter,
+    ])
     fill(this.element, h('p', {}, `${name}(`, ...list, ')'), h('p', { class: 'quiet' }, result))
     this.open()
   }
 
-  private open (): void {
+  private open(): void {
     this.element.hidden = false
     this.tellReader()
     this.place()
   }
 
   /** Puts the help below the field, or above it. */
-  place (): void {
+  place(): void {
     const { element, field } = this
     if (field === null || element.hidden) return
     const { left, top, bottom } = field.getBoundingClientRect()
@@ -126,14 +139,14 @@ export class FormulaHelp {
   }
 
   /** The focus stays in the field, which names the chosen option. */
-  private tellReader (): void {
+  private tellReader(): void {
     const isOffered = this.offered.length > 0
     if (this.field === null) return
     setAttribute(this.field, 'aria-controls', isOffered && LIST_ID)
     setAttribute(this.field, 'aria-activedescendant', isOffered && `${LIST_ID}-${this.chosen}`)
   }
 
-  private complete ({ name, parameters }: Offered): void {
+  private complete({ name, parameters }: Offered): void {
     const { field } = this
     if (field === null) return
     const hasBracket = field.value[field.selectionStart] === '('
@@ -143,7 +156,7 @@ export class FormulaHelp {
     this.completed(field)
   }
 
-  private clicked (event: Event): void {
+  private clicked(event: Event): void {
     // The field keeps the focus.
     event.preventDefault()
     const option = (event.target as Element).closest('[role=option]')

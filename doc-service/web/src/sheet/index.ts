@@ -19,7 +19,7 @@ import type { Session } from '../session'
 import { SheetPage } from './page'
 
 /** Shows a sheet in `root`. Returns how to close it. */
-export function open (root: HTMLElement, document: DocumentInfo, session: Session): () => void {
+export function open(root: HTMLElement, document: DocumentInfo, session: Session): () => void {
   const page = new SheetPage(root, document, session)
   const retitled = (): void => page.retitle(document.title)
   root.addEventListener('retitled', retitled)

@@ -1,8 +1,8 @@
 // Frames over the grid: the selection, the selections of others with their names, handles, filter buttons.
 
 import { h } from '../ui/dom'
-import { HEAD, type Grid } from './grid'
-import { rectangle, type Model, type Rectangle, type Selection } from './model'
+import { type Grid, HEAD } from './grid'
+import { type Model, type Rectangle, rectangle, type Selection } from './model'
 
 /** The marks of a grid. A screen reader hears of the selection from the cells. */
 export class Marks {
@@ -10,12 +10,17 @@ export class Marks {
   private readonly layers: Layer[]
   readonly elements: HTMLElement[]
 
-  constructor (grid: Grid) {
-    this.layers = [new Layer(grid, false, false), new Layer(grid, false, true), new Layer(grid, true, false), new Layer(grid, true, true)]
+  constructor(grid: Grid) {
+    this.layers = [
+      new Layer(grid, false, false),
+      new Layer(grid, false, true),
+      new Layer(grid, true, false),
+      new Layer(grid, true, true),
+    ]
     this.elements = this.layers.map(({ element }) => element)
   }
 
-  draw (model: Model): void {
+  draw(model: Model): void {
     this.layers.forEach(layer => layer.draw(model))
   }
 }
@@ -25,7 +30,7 @@ class Layer {
   readonly element: HTMLElement
   private readonly pane: HTMLElement
   private readonly references = h('div')
-  private readonly area = h('div', { class: 'grid-area' })
+  private readonly range = h('div', { class: 'grid-area' })
   private readonly active = h('div', { class: 'grid-active' })
   private readonly handle = h('div', { class: 'grid-handle' })
   private readonly filling = h('div', { class: 'grid-filling' })
@@ -33,13 +38,26 @@ class Layer {
   private buttons: HTMLElement[] = []
   private others = new Map<string, HTMLElement>()
 
-  constructor (private readonly grid: Grid, private readonly inRows: boolean, private readonly inCols: boolean) {
-    this.pane = h('div', { class: 'grid-pane' }, this.references, this.area, this.active, this.handle, this.filling, this.dropping)
+  constructor(
+    private readonly grid: Grid,
+    private readonly inRows: boolean,
+    private readonly inCols: boolean,
+  ) {
+    this.pane = h(
+      'div',
+      { class: 'grid-pane' },
+      this.references,
+      this.range,
+      this.active,
+      this.handle,
+      this.filling,
+      this.dropping,
+    )
     const kind = `${inRows ? ' in-rows' : ''}${inCols ? ' in-cols' : ''}`
     this.element = h('div', { class: `grid-marks${kind}`, role: 'presentation', 'aria-hidden': 'true' }, this.pane)
   }
 
-  draw (model: Model): void {
+  draw(model: Model): void {
     const { fixed, side } = this.grid
     this.element.hidden = (this.inRows && fixed.rows === 0) || (this.inCols && fixed.cols === 0)
     if (this.element.hidden) return
@@ -51,37 +69,44 @@ class Layer {
     this.pane.style.clipPath = this.inRows && !this.inCols ? `inset(0 0 0 ${hidden}px)` : ''
     const { selection, people, preview, merges, referred } = model
     const whole = (selection: Selection): Rectangle => merges.around(rectangle(selection))
-    this.references.replaceChildren(...referred.map(({ cells, color }) => {
-      const frame = h('div', { class: `grid-reference reference-${color}` })
-      this.place(frame, rectangle(cells))
-      return frame
-    }))
+    this.references.replaceChildren(
+      ...referred.map(({ cells, color }) => {
+        const update = h('div', { class: `grid-reference reference-${color}` })
+        this.place(update, rectangle(cells))
+        return update
+      }),
+    )
     const isSingle = String(selection.active) === String(selection.extent)
-    this.place(this.area, whole(selection))
-    this.area.hidden = isSingle
+    this.place(this.range, whole(selection))
+    this.range.hidden = isSingle
     this.place(this.active, whole({ active: selection.active, extent: selection.active }))
     this.placeHandles(model, whole(selection))
     this.filling.hidden = preview.filling === undefined
-    if (preview.filling !== undefined) this.place(this.filling, rectangle({ active: preview.filling[0], extent: preview.filling[1] }))
+    if (preview.filling !== undefined)
+      this.place(this.filling, rectangle({ active: preview.filling[0], extent: preview.filling[1] }))
     this.placeButtons(model)
     const known = this.others
     this.others = new Map()
-    people.forEach(({ name, color, area }, index) => {
-      if (area === undefined) return
-      const [active, extent] = area
-      // A new frame shows its name for a while. So a frame that moves is a new one.
+    people.forEach(({ name, color, range }, index) => {
+      if (range === undefined) return
+      const [active, extent] = range
+      // A new update shows its name for a while. So a update that moves is a new one.
       const key = [index, name, color, active, extent].join()
-      const frame = known.get(key) ?? h('div', { class: 'grid-other' }, h('span', {}, name))
-      frame.style.setProperty('--person', color)
-      this.place(frame, whole({ active, extent }))
-      this.others.set(key, frame)
-      if (!frame.isConnected) this.pane.append(frame)
+      const update = known.get(key) ?? h('div', { class: 'grid-other' }, h('span', {}, name))
+      update.style.setProperty('--person', color)
+      this.place(update, whole({ active, extent }))
+      this.others.set(key, update)
+      if (!update.isConnected) this.pane.append(update)
     })
-    for (const [key, frame] of known) if (!this.others.has(key)) frame.remove()
+    for (const [key, update] of known) if (!this.others.has(key)) update.remove()
   }
 
-  private placeHandles (model: Model, cells: Rectangle): void {
-    const { rows, cols, preview: { dropping } } = model
+  private placeHandles(model: Model, cells: Rectangle): void {
+    const {
+      rows,
+      cols,
+      preview: { dropping },
+    } = model
     this.handle.hidden = model.isWhole('rows') || model.isWhole('cols')
     const { left, top, width, height } = this.boxOf(cells)
     this.handle.style.transform = `translate(${left + width - 5}px, ${top + height - 5}px)`
@@ -89,13 +114,15 @@ class Layer {
     if (dropping === undefined) return
     const [across, down] = [this.grid.side - (this.inCols ? this.grid.side : 0), HEAD - (this.inRows ? HEAD : 0)]
     this.dropping.className = `grid-dropping of-${dropping.axis}`
-    this.dropping.style.transform = dropping.axis === 'cols'
-      ? `translateX(${across + cols.offset(dropping.to) - 2}px)`
-      : `translateY(${down + rows.offset(dropping.to) - 2}px)`
+    this.dropping.style.transform =
+      dropping.axis === 'cols'
+        ? `translateX(${across + cols.offset(dropping.to) - 2}px)`
+        : `translateY(${down + rows.offset(dropping.to) - 2}px)`
   }
 
-  private placeButtons ({ filter, cols }: Model): void {
-    const places = filter === null ? [] : Array.from({ length: filter.cols[1] - filter.cols[0] + 1 }, (_, index) => filter.cols[0] + index)
+  private placeButtons({ filter, cols }: Model): void {
+    const places =
+      filter === null ? [] : Array.from({ length: filter.cols[1] - filter.cols[0] + 1 }, (_, index) => filter.cols[0] + index)
     const { left, right } = this.grid.visible()
     const seen = places.filter(col => cols.size(col) > 18 && (this.inCols || (col >= left && col <= right)))
     while (this.buttons.length > seen.length) this.buttons.pop()!.remove()
@@ -111,15 +138,15 @@ class Layer {
     })
   }
 
-  private boxOf (cells: Rectangle): { left: number, top: number, width: number, height: number } {
+  private boxOf(cells: Rectangle): { left: number; top: number; width: number; height: number } {
     const box = this.grid.place(cells)
     return { ...box, left: box.left - (this.inCols ? this.grid.side : 0), top: box.top - (this.inRows ? HEAD : 0) }
   }
 
-  private place (frame: HTMLElement, cells: Rectangle): void {
+  private place(update: HTMLElement, cells: Rectangle): void {
     const { left, top, width, height } = this.boxOf(cells)
-    frame.style.transform = `translate(${left}px, ${top}px)`
-    frame.style.width = `${width}px`
-    frame.style.height = `${height}px`
+    update.style.transform = `translate(${left}px, ${top}px)`
+    update.style.width = `${width}px`
+    update.style.height = `${height}px`
   }
 }

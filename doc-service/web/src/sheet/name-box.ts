@@ -2,9 +2,9 @@
 
 import { h } from '../ui/dom'
 import { words } from '../words'
-import type { At } from './messages'
 import type { Model } from './model'
 import { cellNamed } from './names'
+import type { At } from './requests'
 
 interface Handlers {
   /** Goes to a cell of the shown sheet. */
@@ -16,7 +16,7 @@ interface Handlers {
 }
 
 /** Makes the field. */
-export function nameBox (model: Model, on: Handlers): HTMLInputElement {
+export function nameBox(model: Model, on: Handlers): HTMLInputElement {
   const onkeydown = (event: KeyboardEvent): void => {
     if (event.isComposing || !['Enter', 'Escape'].includes(event.key)) return
     event.preventDefault()
@@ -27,7 +27,13 @@ export function nameBox (model: Model, on: Handlers): HTMLInputElement {
     else on.cell(at)
   }
   const field = h('input', {
-    type: 'text', class: 'name-box', 'aria-label': words.grid.goTo, autocomplete: 'off', spellcheck: 'false', onkeydown, onfocus: () => field.select()
+    type: 'text',
+    class: 'name-box',
+    'aria-label': words.grid.goTo,
+    autocomplete: 'off',
+    spellcheck: 'false',
+    onkeydown,
+    onfocus: () => field.select(),
   })
   return field
 }

@@ -4,8 +4,8 @@ import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { words } from '../words'
-import type { ShownName } from './messages'
 import { cellNamed } from './names'
+import type { ShownName } from './protocol'
 
 interface Handlers {
   go: (name: string) => void
@@ -17,27 +17,63 @@ interface Handlers {
 const LENGTH_MAX = 500
 
 /** True if a text in the name box is a new name for the selected cells, and not a place to go to. */
-export function isNewName (text: string, known: ShownName[]): boolean {
-  return /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(text) && !/^[a-z]{1,3}\d+$/i.test(text) && cellNamed(text) === null &&
+export function isNewName(text: string, known: ShownName[]): boolean {
+  return (
+    /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(text) &&
+    !/^[a-z]{1,3}\d+$/i.test(text) &&
+    cellNamed(text) === null &&
     !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
+  )
 }
 
 /** Opens the list. */
-export function openNames (names: ShownName[], canWrite: boolean, on: Handlers): void {
+export function openNames(names: ShownName[], canWrite: boolean, on: Handlers): void {
   const row = ({ name, formula }: ShownName): HTMLElement => {
     const cells = h('input', {
-      type: 'text', value: formula, readonly: !canWrite || formula.length >= LENGTH_MAX, 'aria-label': words.grid.cellsOf(name), spellcheck: 'false',
-      onchange: () => { if (cells.value.trim() !== '') on.define(name, cells.value) }
+      type: 'text',
+      value: formula,
+      readonly: !canWrite || formula.length >= LENGTH_MAX,
+      'aria-label': words.grid.cellsOf(name),
+      spellcheck: 'false',
+      onchange: () => {
+        if (cells.value.trim() !== '') on.define(name, cells.value)
+      },
     })
-    const element = h('li', {},
-      h('button', { type: 'button', onclick: () => { dialog.close(); on.go(name) } }, name), cells,
-      canWrite && h('button', {
-        type: 'button', class: 'plain', 'aria-label': words.grid.deleteName(name), title: words.grid.deleteName(name),
-        onclick: () => { on.define(name, ''); element.remove() }
-      }, icon('trash')))
+    const element = h(
+      'li',
+      {},
+      h(
+        'button',
+        {
+          type: 'button',
+          onclick: () => {
+            dialog.close()
+            on.go(name)
+          },
+        },
+        name,
+      ),
+      cells,
+      canWrite &&
+        h(
+          'button',
+          {
+            type: 'button',
+            class: 'plain',
+            'aria-label': words.grid.deleteName(name),
+            title: words.grid.deleteName(name),
+            onclick: () => {
+              on.define(name, '')
+              element.remove()
+            },
+          },
+          icon('trash'),
+        ),
+    )
     return element
   }
   const dialog = openDialog(words.grid.names, [
-    h('p', { class: 'hint' }, words.grid.namesHint), names.length > 0 && h('ul', { class: 'cell-names' }, ...names.map(row))
+    h('p', { class: 'hint' }, words.grid.namesHint),
+    names.length > 0 && h('ul', { class: 'cell-names' }, ...names.map(row)),
   ])
 }

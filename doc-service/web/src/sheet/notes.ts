@@ -3,7 +3,8 @@
 import { h } from '../ui/dom'
 import { words } from '../words'
 import type { Grid } from './grid'
-import type { At, CellNote } from './messages'
+import type { CellNote } from './protocol'
+import type { At } from './requests'
 
 /** Everything about notes in one grid. */
 export class Notes {
@@ -13,7 +14,10 @@ export class Notes {
   private hovered: string | null = null
   private shown = ''
 
-  constructor (private readonly grid: Grid, private readonly active: () => At) {
+  constructor(
+    private readonly grid: Grid,
+    private readonly active: () => At,
+  ) {
     grid.sheet.append(this.marks, this.card)
     grid.element.addEventListener('pointermove', event => {
       if (this.notes.size === 0) return
@@ -25,14 +29,14 @@ export class Notes {
     })
   }
 
-  take (notes: CellNote[]): void {
+  take(notes: CellNote[]): void {
     this.notes = new Map(notes.map(note => [String(note.at), note]))
     this.shown = ''
     this.draw()
   }
 
   /** Follows the sizes of lines and the active cell. */
-  draw (): void {
+  draw(): void {
     const marks = [...this.notes.values()].flatMap(({ at }) => {
       const { left, top, width } = this.grid.cellBox(at)
       const corner = { left: left + width - 9, top }
@@ -54,7 +58,7 @@ export class Notes {
   }
 
   /** Opens the field for the person's own part. It is stored when the field closes. */
-  edit (name: string, own: string, done: (text: string) => void): void {
+  edit(name: string, own: string, done: (text: string) => void): void {
     const others = (this.notes.get(String(this.active()))?.text ?? '').replace(`${name}: ${own}`, '').trim()
     const field = h('textarea', { rows: 4, maxlength: 1000, 'aria-label': words.grid.ownNote })
     field.value = own
@@ -64,16 +68,25 @@ export class Notes {
       if (field.value !== own) done(field.value)
       this.grid.focus()
     }
-    const outside = (event: Event): void => { if (!dialog.contains(event.target as Node)) close() }
-    const dialog = h('div', {
-      class: 'note-editor', role: 'dialog', 'aria-label': words.grid.note,
-      onkeydown: event => {
-        if (event.key !== 'Escape' && !(event.key === 'Enter' && (event.ctrlKey || event.metaKey))) return
-        event.preventDefault()
-        close()
-      }
-    }, others !== '' && h('p', {}, others), h('label', { class: 'field' }, words.grid.ownNote, field),
-    h('button', { type: 'button', onclick: close }, words.close))
+    const outside = (event: Event): void => {
+      if (!dialog.contains(event.target as Node)) close()
+    }
+    const dialog = h(
+      'div',
+      {
+        class: 'note-editor',
+        role: 'dialog',
+        'aria-label': words.grid.note,
+        onkeydown: event => {
+          if (event.key !== 'Escape' && !(event.key === 'Enter' && (event.ctrlKey || event.metaKey))) return
+          event.preventDefault()
+          close()
+        },
+      },
+      others !== '' && h('p', {}, others),
+      h('label', { class: 'field' }, words.grid.ownNote, field),
+      h('button', { type: 'button', onclick: close }, words.close),
+    )
     document.body.append(dialog)
     const { left, bottom } = this.grid.placeOf(this.active())
     dialog.style.left = `${Math.max(8, Math.min(left, innerWidth - dialog.offsetWidth - 8))}px`

@@ -3,30 +3,30 @@
 import type { DocumentInfo } from '../api'
 import type { Session } from '../session'
 import { h, isMac } from '../ui/dom'
-import { icon, type IconName } from '../ui/icons'
+import { type IconName, icon } from '../ui/icons'
 import { letterOf, type } from '../ui/keys'
-import { grouped, menuButton, openMenu, type MenuItem } from '../ui/menu'
+import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { heldText, inTurn } from '../ui/type-ahead'
 import { words } from '../words'
 import { Answers, isMoving } from './answers'
 import { CellTools } from './cell-tools'
 import { Charts, darkness } from './charts'
 import { onClipboard, readForms } from './clipboard'
+import { SheetConnection } from './connection'
 import { Copying } from './copying'
 import { Editor, type Step, type Target } from './editor'
 import { FindBar } from './find'
-import type { Restyle } from './formatting'
 import { Grid, selectedLines, wholeLines } from './grid'
 import { jump, moved, next, TabRun } from './keys'
-import { SheetLink } from './link'
 import { menuOf, shortcut } from './menu'
-import type { Action, At, Axis, Frame, Note, Question } from './messages'
 import { holds, Model, type Rectangle, type Selection } from './model'
 import { nameBox } from './name-box'
-import { areaName, cellName } from './names'
+import { cellName, rangeName } from './names'
 import { Notice } from './notice'
 import { follow } from './pointer'
-import { References, turnDollars } from './references'
+import type { Axis, ShownNotice } from './protocol'
+import { cycleAbsolute, References } from './references'
+import type { At, Command, Question, Restyle, Update } from './requests'
 import { openRules } from './rules'
 import { showPeople, summarize } from './status'
 import { Tables } from './tables'
@@ -45,74 +45,114 @@ export class SheetPage {
   private readonly cellTools: CellTools
   private readonly tabRun = new TabRun()
   private readonly charts: Charts
-  private readonly link: SheetLink
+  private readonly connection: SheetConnection
   private readonly tabs: Tabs
   private readonly nameBox = nameBox(this.model, {
     cell: at => this.select({ active: at, extent: at }, true),
     name: name => this.cellTools.go(name),
-    focus: () => { this.editor.enter(); this.focus() }
+    focus: () => {
+      this.editor.enter()
+      this.focus()
+    },
   })
 
   private readonly notice = new Notice()
   private readonly say = this.notice.say
   private readonly answers = new Answers({
-    isOpen: () => this.link.isOpen, ask: question => this.link.ask(question), say: this.say, unsay: this.notice.unsay
+    isOpen: () => this.connection.isOpen,
+    ask: question => this.connection.ask(question),
+    say: this.say,
+    unsay: this.notice.unsay,
   })
 
   private readonly copying = new Copying({
-    model: this.model, answers: this.answers, ask: question => this.link.ask(question), act: action => this.act(action), say: this.say
+    model: this.model,
+    answers: this.answers,
+    ask: question => this.connection.ask(question),
+    act: command => this.act(command),
+    say: this.say,
   })
 
   private readonly undo = this.tool('undo', words.undo, () => this.act({ do: 'undo' }))
   private readonly redo = this.tool('redo', words.redo, () => this.act({ do: 'redo' }))
   private readonly writing = h('div', { class: 'tools' }, this.undo, this.redo)
   private readonly tools = new Tools({
-    restyle: change => this.restyle(change), conditions: () => inTurn(() => this.openRules()), focus: () => this.focus(),
-    whenKnown: run => this.whenKnown(() => { this.editor.enter(); run() })
+    restyle: change => this.restyle(change),
+    conditions: () => inTurn(() => this.openRules()),
+    focus: () => this.focus(),
+    whenKnown: run =>
+      this.whenKnown(() => {
+        this.editor.enter()
+        run()
+      }),
   })
   private readonly find = new FindBar({
     find: (query, back, here) => {
-      if (this.link.isOpen) this.link.ask({ do: 'find', ...query, back, here })
+      if (this.connection.isOpen) this.connection.ask({ do: 'find', ...query, back, here })
       else this.say(words.grid.notOffline)
     },
-    replace: (query, text, isAll) => inTurn(() => this.answers.wait(() => {
-      const at = this.model.name(this.model.selection.active)
-      this.act({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...isAll ? {} : { at } })
-      if (!isAll) this.link.ask({ do: 'find', ...query, back: false, here: false })
-    })),
-    closed: () => { this.focus(); this.answers.wait() }
+    replace: (query, text, isAll) =>
+      inTurn(() =>
+        this.answers.wait(() => {
+          const at = this.model.name(this.model.selection.active)
+          this.act({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...(isAll ? {} : { at }) })
+          if (!isAll) this.connection.ask({ do: 'find', ...query, back: false, here: false })
+        }),
+      ),
+    closed: () => {
+      this.focus()
+      this.answers.wait()
+    },
   })
 
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
   private canWrite = false
-  /** Typed texts without an answer, by the numbers of their actions. The service may refuse them. */
-  private readonly entered = new Map<number, { target: Target, text: string }>()
+  /** Typed texts without an answer, by the numbers of their commands. The service may refuse them. */
+  private readonly entered = new Map<number, { target: Target; text: string }>()
   private asked: Rectangle | null = null
   /** The sheet that was shown before the connection was lost. */
   private awaited: string | null = null
   private readonly stops: Array<() => void>
 
-  constructor (private readonly root: HTMLElement, document: DocumentInfo, private readonly session: Session) {
+  constructor(
+    private readonly root: HTMLElement,
+    document: DocumentInfo,
+    private readonly session: Session,
+  ) {
     this.editor = new Editor({
       enter: (target, text) => this.enter(target, text),
       ended: (target, step, key) => this.ended(target, step, key),
       needsContent: () => this.withContent(),
       resized: () => this.placeEditor(),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
-      turnDollars: (text, caret) => turnDollars(text, caret, this.model)
+      cycleAbsolute: (text, caret) => cycleAbsolute(text, caret, this.model),
     })
     this.editor.help.names = () => this.model.names
-    this.grid = new Grid(this.model, document.title, () => { this.look(); this.placeEditor(); this.cellTools.draw(); this.charts.place() })
+    this.grid = new Grid(this.model, document.title, () => {
+      this.look()
+      this.placeEditor()
+      this.cellTools.draw()
+      this.charts.place()
+    })
     this.references = new References(this.editor, this.model, this.grid)
     this.cellTools = new CellTools({
-      model: this.model, grid: this.grid, canWrite: () => this.canWrite, name: () => this.session.name,
-      act: action => this.act(action), find: name => this.ask({ do: 'go', name }), say: this.say, whenKnown: run => this.whenKnown(run)
+      model: this.model,
+      grid: this.grid,
+      canWrite: () => this.canWrite,
+      name: () => this.session.name,
+      act: command => this.act(command),
+      find: name => this.ask({ do: 'go', name }),
+      say: this.say,
+      whenKnown: run => this.whenKnown(run),
     })
     this.tables = new Tables(this.model, this.grid, {
-      act: action => this.act(action), ask: question => this.ask(question), canWrite: () => this.canWrite, menuAt: () => this.placeOfMenu()
+      act: command => this.act(command),
+      ask: question => this.ask(question),
+      canWrite: () => this.canWrite,
+      menuAt: () => this.placeOfMenu(),
     })
-    this.charts = new Charts(this.grid, this.model, { act: action => this.act(action), entered: () => this.editor.enter() })
+    this.charts = new Charts(this.grid, this.model, { act: command => this.act(command), entered: () => this.editor.enter() })
     // The editor lies over everything else.
     this.grid.sheet.append(this.editor.field)
     this.tabs = new Tabs({
@@ -122,30 +162,49 @@ export class SheetPage {
       rename: (sheet, name) => this.act({ do: 'rename_sheet', sheet, name }),
       remove: ({ id, name }) => {
         if (this.act({ do: 'delete_sheet', sheet: id })) this.say(words.grid.sheetDeleted(name))
-      }
+      },
     })
     const more = menuButton(words.grid.moreActions, () => this.items())
-    const others = h('div', { class: 'tools' }, this.tool('search', words.grid.find, () => this.find.open(this.canWrite)), more)
+    const others = h(
+      'div',
+      { class: 'tools' },
+      this.tool('search', words.grid.find, () => this.find.open(this.canWrite)),
+      more,
+    )
     const bar = h('div', { class: 'sheet-bar' }, this.nameBox, this.editor.bar, this.writing, others)
     this.parts = [
-      bar, this.tools.element, this.grid.element, this.tables.bar, this.tabs.element, this.notice.element, this.copying.spoken, this.find.element,
-      this.editor.help.element, this.copying.paper
+      bar,
+      this.tools.element,
+      this.grid.element,
+      this.tables.bar,
+      this.tabs.element,
+      this.notice.element,
+      this.copying.spoken,
+      this.find.element,
+      this.editor.help.element,
+      this.copying.paper,
     ]
     root.append(...this.parts)
-    this.link = new SheetLink(document.id, session, {
-      frame: frame => this.take(frame),
-      connected: () => { this.tables.restore(question => this.link.ask(question)); this.introduce() },
+    this.connection = new SheetConnection(document.id, session, {
+      update: update => this.take(update),
+      connected: () => {
+        this.tables.restore(question => this.connection.ask(question))
+        this.introduce()
+      },
       closed: () => this.answers.closed(),
-      lost: () => this.say(words.grid.lost)
+      lost: () => this.say(words.grid.lost),
     })
-    this.stops = [session.onPerson(() => this.tellPerson()), follow(this.grid, this.model, {
-      select: (selection, isPointing) => inTurn(() => this.pick(selection, isPointing)),
-      awaitsCells: () => this.editor.awaitsCells,
-      edit: () => inTurn(() => this.edit(null)),
-      menu: (x, y) => inTurn(() => this.openMenu(x, y)),
-      resize: (axis, at, pixels) => this.resize(axis, at, pixels),
-      lines: this.tables
-    })]
+    this.stops = [
+      session.onPerson(() => this.tellPerson()),
+      follow(this.grid, this.model, {
+        select: (selection, isPointing) => inTurn(() => this.pick(selection, isPointing)),
+        awaitsCells: () => this.editor.awaitsCells,
+        edit: () => inTurn(() => this.edit(null)),
+        menu: (x, y) => inTurn(() => this.openMenu(x, y)),
+        resize: (axis, at, pixels) => this.resize(axis, at, pixels),
+        lines: this.tables,
+      }),
+    ]
     const darkened = (): void => this.tellPerson()
     darkness.addEventListener('change', darkened)
     this.stops.push(() => darkness.removeEventListener('change', darkened))
@@ -154,29 +213,38 @@ export class SheetPage {
   }
 
   /** Takes a new title of the document. */
-  retitle (title: string): void {
+  retitle(title: string): void {
     this.grid.setLabel(title)
   }
 
-  close (): void {
+  close(): void {
     this.editor.enter()
     this.stops.forEach(stop => stop())
-    this.link.close()
+    this.connection.close()
     this.parts.forEach(part => part.remove())
   }
 
-  private tool (name: IconName, label: string, run: () => void): HTMLButtonElement {
+  private tool(name: IconName, label: string, run: () => void): HTMLButtonElement {
     const keys = { undo: 'Z', redo: isMac ? '⇧Z' : 'Y', search: 'F' }[name as string]
     const title = `${label} (${shortcut(keys ?? '')})`
     // The grid keeps the focus.
-    return h('button', {
-      type: 'button', class: 'tool', 'aria-label': label, title, onpointerdown: event => event.preventDefault(), onclick: () => inTurn(run)
-    }, icon(name))
+    return h(
+      'button',
+      {
+        type: 'button',
+        class: 'tool',
+        'aria-label': label,
+        title,
+        onpointerdown: event => event.preventDefault(),
+        onclick: () => inTurn(run),
+      },
+      icon(name),
+    )
   }
 
   // From the service
 
-  private introduce (): void {
+  private introduce(): void {
     const { sheet } = this.model.view
     this.tellPerson()
     if (sheet === '') return
@@ -187,56 +255,75 @@ export class SheetPage {
     this.tellSelection()
   }
 
-  private tellPerson (): void {
+  private tellPerson(): void {
     const { name, color } = this.session
-    this.link.ask({ do: 'person', name, color, locale: navigator.language, year: new Date().getFullYear(), dark: darkness.matches })
+    this.connection.ask({
+      do: 'person',
+      name,
+      color,
+      locale: navigator.language,
+      year: new Date().getFullYear(),
+      dark: darkness.matches,
+    })
   }
 
-  private take (news: Frame): void {
-    const frame = this.withoutOtherSheets(news)
+  private take(news: Update): void {
+    const update = this.withoutOtherSheets(news)
     const before = this.model.view
-    const [active] = this.model.area()
-    this.model.take(frame)
-    this.followEditor()
-    this.cellTools.take(frame)
-    if (frame.view !== undefined && frame.view.sheet !== before.sheet) this.turned(before.sheet)
-    else if (frame.view !== undefined && String(active) !== String(this.model.area()[0])) this.tellSelection()
-    if (frame.select !== undefined) this.select({ active: frame.select[0], extent: frame.select[1] }, true)
-    if (frame.write !== undefined) this.setCanWrite(frame.write)
-    if (frame.undo !== undefined) this.undo.disabled = !frame.undo
-    if (frame.redo !== undefined) this.redo.disabled = !frame.redo
+    const [active] = this.model.range()
+    this.model.take(update)
+    this.followEditor(update)
+    this.cellTools.take(update)
+    if (update.view !== undefined && update.view.sheet !== before.sheet) this.turned(before.sheet)
+    else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.tellSelection()
+    if (update.select !== undefined) this.select({ active: update.select[0], extent: update.select[1] }, true)
+    if (update.write !== undefined) this.setCanWrite(update.write)
+    if (update.undo !== undefined) this.undo.disabled = !update.undo
+    if (update.redo !== undefined) this.redo.disabled = !update.redo
     this.showContent()
-    if (frame.tools !== undefined) this.tools.show(frame.tools)
-    if (frame.formats !== undefined) this.tools.setFormats(frame.formats)
-    if (frame.summary ?? frame.view ?? frame.cells) summarize(this.session, this.model, frame.summary)
-    if (frame.charts !== undefined) this.charts.take(frame.charts)
-    if (frame.found !== undefined) this.find.show(frame.found)
-    if (frame.replaced !== undefined) this.find.showReplaced(frame.replaced)
-    if (frame.people !== undefined) showPeople(this.session, this.model)
-    this.copying.take(frame)
-    this.tables.take(frame)
-    frame.notes?.forEach(note => this.refused(note))
-    for (const n of this.entered.keys()) if (n <= (frame.done ?? 0)) this.entered.delete(n)
-    if (frame.sheets !== undefined || frame.view !== undefined || frame.write !== undefined) {
+    if (update.tools !== undefined) this.tools.show(update.tools)
+    if (update.formats !== undefined) this.tools.setFormats(update.formats)
+    if (update.summary ?? update.view ?? update.cells) summarize(this.session, this.model, update.summary)
+    if (update.charts !== undefined) this.charts.take(update.charts)
+    if (update.found !== undefined) this.find.show(update.found)
+    if (update.replaced !== undefined) this.find.showReplaced(update.replaced)
+    if (update.people !== undefined) showPeople(this.session, this.model)
+    this.copying.take(update)
+    this.tables.take(update)
+    update.notes?.forEach(note => this.refused(note))
+    for (const n of this.entered.keys()) if (n <= (update.done ?? 0)) this.entered.delete(n)
+    if (update.sheets !== undefined || update.view !== undefined || update.write !== undefined) {
       this.tabs.draw(this.model.tabs, this.model.view.sheet, this.canWrite)
     }
-    if (frame.view ?? frame.cells ?? frame.sizes ?? frame.used) this.grid.draw(true)
-    else if (frame.people !== undefined) this.grid.drawSelection()
-    this.answers.take(frame)
+    if (update.view ?? update.cells ?? update.sizes ?? update.used) this.grid.draw(true)
+    else if (update.people !== undefined) this.grid.drawSelection()
+    this.answers.take(update)
   }
 
   /** After a pause, leaves out what comes before the awaited sheet. */
-  private withoutOtherSheets (frame: Frame): Frame {
-    if (this.awaited === null) return frame
-    if (frame.sheets?.some(({ id }) => id === this.awaited) === false) this.awaited = null
-    if (frame.view?.sheet === this.awaited) this.awaited = null
-    if (this.awaited === null) return frame
-    const { view: _1, sizes: _2, used: _3, cells: _4, charts: _5, cell_notes: _6, rules: _7, frozen: _8, filter: _9, groups: _10, ...rest } = frame
+  private withoutOtherSheets(update: Update): Update {
+    if (this.awaited === null) return update
+    if (update.sheets?.some(({ id }) => id === this.awaited) === false) this.awaited = null
+    if (update.view?.sheet === this.awaited) this.awaited = null
+    if (this.awaited === null) return update
+    const {
+      view: _1,
+      sizes: _2,
+      used: _3,
+      cells: _4,
+      charts: _5,
+      cell_notes: _6,
+      rules: _7,
+      frozen: _8,
+      filter: _9,
+      groups: _10,
+      ...rest
+    } = update
     return rest
   }
 
   /** Another sheet is shown, because the person chose it or somebody deleted the last one. */
-  private turned (before: string): void {
+  private turned(before: string): void {
     this.asked = null
     if (before === '') return this.arrived()
     const home = this.editor.isEditing && this.editor.cell?.sheet === this.model.view.sheet ? this.editor.cell.at : undefined
@@ -246,7 +333,7 @@ export class SheetPage {
   }
 
   /** Keys have their turn when the service knows how this person writes numbers. */
-  private arrived (): void {
+  private arrived(): void {
     this.tellSelection()
     void this.answers.all().then(() => {
       if (document.activeElement === document.body) this.focus()
@@ -254,7 +341,7 @@ export class SheetPage {
     })
   }
 
-  private setCanWrite (canWrite: boolean): void {
+  private setCanWrite(canWrite: boolean): void {
     this.canWrite = this.grid.canWrite = canWrite
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
@@ -263,15 +350,25 @@ export class SheetPage {
   }
 
   /** Shows the content of the active cell in the formula bar. What the cell shows never stands in for it. */
-  private showContent (): void {
+  private showContent(): void {
     const { model } = this
-    const { view: { sheet }, selection: { active } } = model
-    this.editor.show({ sheet, cell: model.known?.cell ?? model.name(active), at: active }, model.typed(this.link.unanswered))
+    const {
+      view: { sheet },
+      selection: { active },
+    } = model
+    this.editor.show(
+      { sheet, cell: model.known?.cell ?? model.name(active), at: active, layout: model.layout },
+      model.typed(this.connection.unanswered),
+    )
     if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
   }
 
-  /** An open cell takes the selection along when somebody inserts or deletes lines before it. */
-  private followEditor (): void {
+  /** When somebody inserts or deletes rows or columns, the open cell and its formula stay with their cells. */
+  private followEditor({ layout_id: layout, draft }: Update): void {
+    if (draft !== undefined) this.editor.follow(draft)
+    const request = layout === undefined ? null : this.editor.moveTo(layout)
+    // Input waits, so that no formula has addresses of two layouts.
+    if (request !== null) this.ask(request)
     const { cell, isEditing } = this.editor
     const at = isEditing && cell?.sheet === this.model.view.sheet ? this.model.position(cell.cell) : null
     if (cell === null || at === null || String(at) === String(cell.at)) return
@@ -279,16 +376,21 @@ export class SheetPage {
     this.select({ active: at, extent: at }, false)
   }
 
-  private refused ({ n, code, words: reason }: Note): void {
+  private refused({ n, code, words: reason }: ShownNotice): void {
     const known = words.grid.refusals as Record<string, string>
     if (code === 'torn') return this.say(words.grid.torn(reason))
     if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
     const [why, entered] = [known[code] ?? words.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
     // A person who has gone on typing gets the text back in words.
-    const canMend = ['formula', 'not_listed'].includes(code) && n === this.link.last && !this.editor.isEditing && heldText() === ''
+    const canMend =
+      ['formula', 'not_listed', 'moved'].includes(code) &&
+      n === this.connection.last &&
+      !this.editor.isEditing &&
+      heldText() === ''
     if (entered !== undefined && canMend && entered.target.sheet === this.model.view.sheet) {
       this.select({ active: entered.target.at, extent: entered.target.at }, true)
-      this.editor.reopen(entered.target, entered.text)
+      this.editor.reopen(code === 'moved' ? { ...entered.target, layout: this.model.layout } : entered.target, entered.text)
+      this.followEditor({ layout_id: this.model.layout })
       this.say(why)
     } else {
       this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${words.grid.youTyped(entered.text)}`)
@@ -303,7 +405,7 @@ export class SheetPage {
   // To the service
 
   /** Asks for the visible cells, and some around them, unless they are here. */
-  private look (anew = false): void {
+  private look(anew = false): void {
     const seen = this.grid.visible()
     const { view, rows, cols } = this.model
     if (view.sheet === '' || (!anew && this.model.covers(seen))) return
@@ -312,34 +414,34 @@ export class SheetPage {
       top: Math.max(0, seen.top - MARGIN.rows),
       bottom: Math.min(rows.count, seen.bottom + 1 + MARGIN.rows),
       left: Math.max(0, seen.left - MARGIN.cols),
-      right: Math.min(cols.count, seen.right + 1 + MARGIN.cols)
+      right: Math.min(cols.count, seen.right + 1 + MARGIN.cols),
     }
     this.asked = { ...around, bottom: around.bottom - 1, right: around.right - 1 }
-    this.link.ask({ do: 'look', sheet: view.sheet, rows: [around.top, around.bottom], cols: [around.left, around.right] })
+    this.connection.ask({ do: 'look', sheet: view.sheet, rows: [around.top, around.bottom], cols: [around.left, around.right] })
   }
 
-  private act (action: Action): boolean {
+  private act(command: Command): boolean {
     if (!this.canWrite) return false
-    const isTaken = this.link.act(action)
+    const isTaken = this.connection.act(command)
     if (!isTaken) this.say(words.grid.notOffline)
-    else if (isMoving(action)) this.answers.wait()
+    else if (isMoving(command)) this.answers.wait()
     this.showContent()
     return isTaken
   }
 
   /** Asks something whose answer moves the selection or the focus. Input is held until then. */
-  private ask (question: Question, first?: () => void): void {
-    if (!this.link.isOpen) return this.say(words.grid.notOffline)
-    this.link.ask(question)
+  private ask(question: Question, first?: () => void): void {
+    if (!this.connection.isOpen) return this.say(words.grid.notOffline)
+    this.connection.ask(question)
     this.answers.wait(first)
   }
 
-  /** Runs something when the service has told about the active cell, and about all actions. */
-  private whenKnown (run: () => void): void {
-    inTurn(() => this.model.known !== undefined && this.link.unanswered.length === 0 ? run() : this.answers.wait(run))
+  /** Runs something when the service has told about the active cell, and about all commands. */
+  private whenKnown(run: () => void): void {
+    inTurn(() => (this.model.known !== undefined && this.connection.unanswered.length === 0 ? run() : this.answers.wait(run)))
   }
 
-  private show (sheet: string, first?: () => void): void {
+  private show(sheet: string, first?: () => void): void {
     if (sheet === this.model.view.sheet) return first?.()
     // A person who types a formula looks there for cells.
     if (!this.editor.awaitsCells) this.editor.enter()
@@ -347,14 +449,14 @@ export class SheetPage {
     this.ask({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
   }
 
-  private tellSelection (): void {
+  private tellSelection(): void {
     const { sheet } = this.model.view
-    if (sheet !== '') this.link.ask({ do: 'select', sheet, area: this.model.area() })
+    if (sheet !== '') this.connection.ask({ do: 'select', sheet, range: this.model.range() })
   }
 
   // The selection
 
-  private select (selection: Selection, reveals: boolean): void {
+  private select(selection: Selection, reveals: boolean): void {
     this.model.select(selection)
     selection = this.model.selection
     this.showContent()
@@ -367,12 +469,12 @@ export class SheetPage {
   }
 
   /** Selects cells, or puts them into the formula that is being typed. */
-  private pick (selection: Selection, isPointing: boolean): void {
+  private pick(selection: Selection, isPointing: boolean): void {
     if (isPointing) {
       selection = this.model.shown(selection)
       const { view, tabs } = this.model
       const isHome = this.editor.cell?.sheet === view.sheet
-      const sheet = isHome ? null : tabs.find(({ id }) => id === view.sheet)?.name ?? null
+      const sheet = isHome ? null : (tabs.find(({ id }) => id === view.sheet)?.name ?? null)
       this.editor.point([selection.active, selection.extent], sheet)
       return this.grid.reveal(selection.extent)
     }
@@ -382,12 +484,12 @@ export class SheetPage {
   }
 
   /** Gives the focus to the open cell, or else to the active one. */
-  private focus (): void {
+  private focus(): void {
     if (this.editor.isEditing) this.editor.focus()
     else this.grid.focus()
   }
 
-  private ended ({ sheet, at: from }: Target, step: Step, key: string): void {
+  private ended({ sheet, at: from }: Target, step: Step, key: string): void {
     const isHome = sheet === this.model.view.sheet
     this.references.show()
     this.showContent()
@@ -401,9 +503,9 @@ export class SheetPage {
     })
   }
 
-  private enter (target: Target, text: string): void {
-    if (!this.act({ do: 'type', sheet: target.sheet, at: target.cell, text })) return
-    this.entered.set(this.link.last, { target, text })
+  private enter(target: Target, text: string): void {
+    if (!this.act({ do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout })) return
+    this.entered.set(this.connection.last, { target, text })
     const at = this.model.position(target.cell)
     if (at === null || target.sheet !== this.model.view.sheet || text.startsWith('=')) return
     const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
@@ -412,20 +514,20 @@ export class SheetPage {
   }
 
   /** Opens the active cell with a text in place of its content, or with the content as soon as that is known. */
-  private edit (text: string | null): void {
+  private edit(text: string | null): void {
     if (!this.canWrite) return
     this.grid.reveal(this.model.selection.active)
     if (text === null) this.withContent(() => this.editor.begin(null))
     else this.editor.begin(text)
   }
 
-  private withContent (run?: () => void): void {
-    const isKnown = (): boolean => this.model.typed(this.link.unanswered) !== null
+  private withContent(run?: () => void): void {
+    const isKnown = (): boolean => this.model.typed(this.connection.unanswered) !== null
     if (isKnown()) return run?.()
-    this.answers.wait(() => isKnown() ? run?.() : this.say(words.grid.notOffline))
+    this.answers.wait(() => (isKnown() ? run?.() : this.say(words.grid.notOffline)))
   }
 
-  private placeEditor (): void {
+  private placeEditor(): void {
     const { field, cell, isEditing } = this.editor
     if (!isEditing || cell === null) return
     queueMicrotask(() => this.references.show())
@@ -436,66 +538,86 @@ export class SheetPage {
     this.editor.place(box, this.grid.element.clientWidth + this.grid.element.scrollLeft - box.left - 12)
   }
 
-  // Actions
+  // Commands
 
   /** Changes the look of the selected cells. */
-  private restyle (change: Restyle): void {
+  private restyle(change: Restyle): void {
     inTurn(() => {
       const { active, extent } = this.model.selection
       if (change.do === 'merge' && String(active) === String(extent)) return this.say(words.formatting.mergeHint)
       this.editor.enter()
-      this.act({ ...change, sheet: this.model.view.sheet, area: this.model.area() })
+      this.act({ ...change, sheet: this.model.view.sheet, range: this.model.range() })
     })
   }
 
-  private openRules (): void {
-    const { view: { sheet }, rules, selection: { active, extent } } = this.model
-    const area = this.model.area()
-    openRules(areaName([active, extent]), rules, {
-      add: (test, values, style) => this.act({ do: 'add_rule', sheet, area, test, values, style }),
-      remove: rule => this.act({ do: 'remove_rule', sheet, rule })
+  private openRules(): void {
+    const {
+      view: { sheet },
+      rules,
+      selection: { active, extent },
+    } = this.model
+    const range = this.model.range()
+    openRules(rangeName([active, extent]), rules, {
+      add: (test, values, style) => this.act({ do: 'add_rule', sheet, range, test, values, style }),
+      remove: rule => this.act({ do: 'remove_rule', sheet, rule }),
     })
   }
 
-  private lines (what: 'fill' | 'insert' | 'delete' | 'hide' | 'show', axis: Axis): void {
-    this.act({ do: what, sheet: this.model.view.sheet, area: this.model.area(), axis })
+  private lines(what: 'fill' | 'insert' | 'delete' | 'hide' | 'show', axis: Axis): void {
+    this.act({ do: what, sheet: this.model.view.sheet, range: this.model.range(), axis })
   }
 
-  private resize (axis: Axis, at: number, pixels: number): void {
+  private resize(axis: Axis, at: number, pixels: number): void {
     const cell = this.model.name(axis === 'rows' ? [at, 0] : [0, at])
-    this.act({ do: 'resize', sheet: this.model.view.sheet, area: [cell, cell], axis, pixels })
+    this.act({ do: 'resize', sheet: this.model.view.sheet, range: [cell, cell], axis, pixels })
   }
 
-  private clear (): void {
-    this.act({ do: 'clear', sheet: this.model.view.sheet, area: this.model.area() })
+  private clear(): void {
+    this.act({ do: 'clear', sheet: this.model.view.sheet, range: this.model.range() })
   }
 
-  private items (): MenuItem[] {
+  private items(): MenuItem[] {
     const items = menuOf(this.model, this.canWrite, {
       copy: cut => this.copying.copy(cut),
-      paste: () => { void readForms().then(forms => { if (forms !== null) this.copying.paste(forms) }) },
+      paste: () => {
+        void readForms().then(forms => {
+          if (forms !== null) this.copying.paste(forms)
+        })
+      },
       clear: () => this.clear(),
       lines: (what, axis) => this.lines(what, axis),
       widen: pixels => {
-        this.act({ do: 'resize', sheet: this.model.view.sheet, area: this.model.area(), axis: 'cols', pixels })
-      }
+        this.act({ do: 'resize', sheet: this.model.view.sheet, range: this.model.range(), axis: 'cols', pixels })
+      },
     })
     // The keys that follow are for the cells, and not for the button of the menu.
-    const onCells = (item: MenuItem): MenuItem => ({ ...item, run: () => inTurn(() => { this.editor.enter(); this.focus(); item.run() }) })
+    const onCells = (item: MenuItem): MenuItem => ({
+      ...item,
+      run: () =>
+        inTurn(() => {
+          this.editor.enter()
+          this.focus()
+          item.run()
+        }),
+    })
     return grouped(items, [...this.tables.items(), ...this.charts.items()], this.cellTools.items()).map(onCells)
   }
 
-  private openMenu (x: number, y: number): void {
+  private openMenu(x: number, y: number): void {
     openMenu(words.grid.actions, this.items(), { left: x, right: x, top: y, bottom: y }, { focus: () => this.grid.focus() })
   }
 
   // Events
 
-  private listen (): void {
+  private listen(): void {
     const { element } = this.grid
-    element.addEventListener('keydown', event => { if (event.target !== this.editor.field) this.pressed(event) })
+    element.addEventListener('keydown', event => {
+      if (event.target !== this.editor.field) this.pressed(event)
+    })
     const stopClipboard = onClipboard(
-      target => target !== this.editor.field && this.grid.hasFocus, cut => this.copying.copy(cut), (forms, at) => this.copying.paste(forms, at)
+      target => target !== this.editor.field && this.grid.hasFocus,
+      cut => this.copying.copy(cut),
+      (forms, at) => this.copying.paste(forms, at),
     )
     // Text of input methods and of the keyboards of phones comes without keys.
     element.addEventListener('beforeinput', event => {
@@ -518,7 +640,7 @@ export class SheetPage {
     })
   }
 
-  private pressed (event: KeyboardEvent): void {
+  private pressed(event: KeyboardEvent): void {
     // Keys of an input method bring their text later.
     if (event.defaultPrevented || event.isComposing || event.keyCode === 229) return
     const letter = letterOf(event)
@@ -531,11 +653,11 @@ export class SheetPage {
     const control = event.ctrlKey || event.metaKey
     const way = jump(event)
     const seen = this.grid.visible()
-    const to = (): Selection | null => altKey ? null : moved(event, this.model, Math.max(1, seen.bottom - seen.top - 1))
+    const to = (): Selection | null => (altKey ? null : moved(event, this.model, Math.max(1, seen.bottom - seen.top - 1)))
     const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
     if (way !== null) this.ask({ do: 'jump', way, extend: shiftKey })
     // The last edit may have moved the end.
-    else if (key === 'End' && this.link.unanswered.length > 0) this.answers.wait(move)
+    else if (key === 'End' && this.connection.unanswered.length > 0) this.answers.wait(move)
     else if (to() !== null) move()
     else if (control) {
       if (!this.tools.pressed(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
@@ -543,55 +665,80 @@ export class SheetPage {
     else if (key === 'F6') this.nameBox.focus()
     else if (key === 'Escape') this.leave()
     else if (key === 'Delete' || key === 'Backspace') this.clear()
-    else if (key === 'ContextMenu' || key === 'F10' && shiftKey) this.openMenuAtCell()
+    else if (key === 'ContextMenu' || (key === 'F10' && shiftKey)) this.openMenuAtCell()
     else if (key === 'F11' && shiftKey) this.act({ do: 'add_sheet' })
     else return
     event.preventDefault()
   }
 
   /** Takes a text that was typed in the grid. */
-  private typed (text: string): void {
+  private typed(text: string): void {
     if (!this.editor.isEditing) return this.edit(text)
     this.editor.focus()
     type(text)
   }
 
-  private shortcut (key: string, shift: boolean): boolean {
+  private shortcut(key: string, shift: boolean): boolean {
     const { model } = this
     switch (key) {
-      case 'b': this.restyle({ do: 'bold' }); break
-      case 'i': this.restyle({ do: 'italic' }); break
-      case 'z': this.act({ do: shift ? 'redo' : 'undo' }); break
-      case 'y': this.act({ do: 'redo' }); break
-      case 'd': this.lines('fill', 'rows'); break
-      case 'r': this.lines('fill', 'cols'); break
-      case 'f': case 'h': this.find.open(this.canWrite); break
-      case 'p': void this.copying.print(); break
-      case 'g': this.nameBox.focus(); break
-      case 'a': this.select(wholeLines(model, 'rows', 0, model.rows.count - 1), false); break
-      case ' ': this.select(shift ? wholeLines(model, 'rows', 0, model.rows.count - 1) : selectedLines(model, 'cols'), false); break
-      case 'pageup': case 'pagedown': {
+      case 'b':
+        this.restyle({ do: 'bold' })
+        break
+      case 'i':
+        this.restyle({ do: 'italic' })
+        break
+      case 'z':
+        this.act({ do: shift ? 'redo' : 'undo' })
+        break
+      case 'y':
+        this.act({ do: 'redo' })
+        break
+      case 'd':
+        this.lines('fill', 'rows')
+        break
+      case 'r':
+        this.lines('fill', 'cols')
+        break
+      case 'f':
+      case 'h':
+        this.find.open(this.canWrite)
+        break
+      case 'p':
+        void this.copying.print()
+        break
+      case 'g':
+        this.nameBox.focus()
+        break
+      case 'a':
+        this.select(wholeLines(model, 'rows', 0, model.rows.count - 1), false)
+        break
+      case ' ':
+        this.select(shift ? wholeLines(model, 'rows', 0, model.rows.count - 1) : selectedLines(model, 'cols'), false)
+        break
+      case 'pageup':
+      case 'pagedown': {
         const at = model.tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
         if (model.tabs[at] !== undefined) this.show(model.tabs[at].id)
         break
       }
-      default: return false
+      default:
+        return false
     }
     return true
   }
 
   /** Escape gives the focus to the grid as a whole. From there, Tab leaves it. */
-  private leave (): void {
+  private leave(): void {
     this.tabs.element.querySelector<HTMLElement>('[tabindex="0"]')?.focus()
   }
 
-  private openMenuAtCell (): void {
+  private openMenuAtCell(): void {
     const { left, top } = this.placeOfMenu()
     this.openMenu(left, top)
   }
 
   /** The place below the active cell on the screen. */
-  private placeOfMenu (): { left: number, right: number, top: number, bottom: number } {
+  private placeOfMenu(): { left: number; right: number; top: number; bottom: number } {
     const { left, bottom } = this.grid.placeOf(this.model.selection.active)
     return { left: left + 8, right: left + 8, top: bottom, bottom }
   }

@@ -1,9 +1,10 @@
 // Mouse and fingers in the grid. A finger scrolls, selects with a tap, and edits with two.
 
-import { wholeLines, type Grid, type Part } from './grid'
-import { takeHandle, type LineHandlers } from './handles'
-import type { At, Axis } from './messages'
+import { type Grid, type Part, wholeLines } from './grid'
+import { type LineHandlers, takeHandle } from './handles'
 import type { Model, Selection } from './model'
+import type { Axis } from './protocol'
+import type { At } from './requests'
 
 interface Handlers {
   /** Cells were picked. With `isPointing`, they go into the formula that is being typed. */
@@ -23,15 +24,18 @@ const SIZE_MIN = 12
 const SIZE_MAX = 2_000
 
 /** Listens to the grid. Returns how to end that. */
-export function follow (grid: Grid, model: Model, on: Handlers): () => void {
+export function follow(grid: Grid, model: Model, on: Handlers): () => void {
   const { element } = grid
   let tapped = { at: '', ms: 0 }
 
   const selectionOf = (part: Part, from: Selection | null): Selection | null => {
     switch (part.kind) {
-      case 'cell': return { active: from?.active ?? part.at, extent: part.at }
-      case 'corner': return { active: [0, 0], extent: [model.rows.count - 1, model.cols.count - 1] }
-      default: return wholeLines(model, part.kind, from === null ? part.at : from.active[part.kind === 'rows' ? 0 : 1], part.at)
+      case 'cell':
+        return { active: from?.active ?? part.at, extent: part.at }
+      case 'corner':
+        return { active: [0, 0], extent: [model.rows.count - 1, model.cols.count - 1] }
+      default:
+        return wholeLines(model, part.kind, from === null ? part.at : from.active[part.kind === 'rows' ? 0 : 1], part.at)
     }
   }
 
@@ -48,7 +52,7 @@ export function follow (grid: Grid, model: Model, on: Handlers): () => void {
   }
 
   const resize = (axis: Axis, at: number, start: PointerEvent): void => {
-    const place = (event: PointerEvent): number => axis === 'cols' ? event.clientX : event.clientY
+    const place = (event: PointerEvent): number => (axis === 'cols' ? event.clientX : event.clientY)
     const size = model[axis].size(at)
     const sizeAt = (event: PointerEvent): number =>
       Math.round(Math.min(SIZE_MAX, Math.max(SIZE_MIN, size + place(event) - place(start))))
@@ -86,7 +90,8 @@ export function follow (grid: Grid, model: Model, on: Handlers): () => void {
     drag(later => {
       const next = grid.partAt(later.clientX, later.clientY)
       const extended = next.kind === part.kind && selection !== null ? selectionOf(next, selection) : null
-      if (extended === null || String([extended.active, extended.extent]) === String([selection!.active, selection!.extent])) return
+      if (extended === null || String([extended.active, extended.extent]) === String([selection!.active, selection!.extent]))
+        return
       selection = extended
       on.select(extended, isPointing)
       if (next.kind === 'cell') grid.reveal(next.at)
@@ -111,8 +116,9 @@ export function follow (grid: Grid, model: Model, on: Handlers): () => void {
     if (isField(event) || on.awaitsCells()) return
     const part = grid.partAt(event.clientX, event.clientY)
     const handle = grid.handleAt(event.clientX, event.clientY)
-    if (handle !== null) { if ('fill' in handle) on.lines.fillDown() }
-    else if (part.kind === 'cell') on.edit()
+    if (handle !== null) {
+      if ('fill' in handle) on.lines.fillDown()
+    } else if (part.kind === 'cell') on.edit()
     else if ('isEdge' in part && part.isEdge) on.lines.fit(part.kind, part.at)
   }
 
@@ -128,7 +134,8 @@ export function follow (grid: Grid, model: Model, on: Handlers): () => void {
   const hovered = (event: PointerEvent): void => {
     const part = grid.partAt(event.clientX, event.clientY)
     const handle = grid.handleAt(event.clientX, event.clientY)
-    element.dataset.edge = handle !== null ? 'fill' in handle ? 'fill' : 'filter' : 'isEdge' in part && part.isEdge ? part.kind : ''
+    element.dataset.edge =
+      handle !== null ? ('fill' in handle ? 'fill' : 'filter') : 'isEdge' in part && part.isEdge ? part.kind : ''
   }
 
   element.addEventListener('pointerdown', pressed)
@@ -146,13 +153,17 @@ export function follow (grid: Grid, model: Model, on: Handlers): () => void {
 }
 
 /** True if a part of the grid is selected already, so that a menu is for the whole selection. */
-function isInside (part: Part, { selection: { active, extent } }: Model): boolean {
+function isInside(part: Part, { selection: { active, extent } }: Model): boolean {
   const between = (at: number, axis: 0 | 1): boolean =>
     at >= Math.min(active[axis], extent[axis]) && at <= Math.max(active[axis], extent[axis])
   switch (part.kind) {
-    case 'cell': return between(part.at[0], 0) && between(part.at[1], 1)
-    case 'rows': return between(part.at, 0) && active[1] !== extent[1]
-    case 'cols': return between(part.at, 1) && active[0] !== extent[0]
-    case 'corner': return false
+    case 'cell':
+      return between(part.at[0], 0) && between(part.at[1], 1)
+    case 'rows':
+      return between(part.at, 0) && active[1] !== extent[1]
+    case 'cols':
+      return between(part.at, 1) && active[0] !== extent[0]
+    case 'corner':
+      return false
   }
 }

@@ -4,9 +4,9 @@ import { fill, h } from '../ui/dom'
 import type { Editor, Step } from './editor'
 import type { Grid } from './grid'
 import { next } from './keys'
-import type { At } from './messages'
-import { rectangle, type Model, type Selection } from './model'
+import { type Model, rectangle, type Selection } from './model'
 import { cellNamed } from './names'
+import type { At } from './requests'
 
 /** Colours in `style/sheet-cells.css`. With more references, they repeat. */
 const COLORS = 6
@@ -32,7 +32,7 @@ const WORD = /[\p{L}\p{N}_.$]+/uy
 const QUOTED = /"[^"]*(?:"|$)|'[^']*(?:'|$)/uy
 
 /** Finds the references of a formula. It may be unfinished. */
-export function referencesOf (formula: string, model: Model): Reference[] {
+export function referencesOf(formula: string, model: Model): Reference[] {
   const found: Reference[] = []
   if (!formula.startsWith('=') || formula.length > LENGTH_MAX) return found
   const colors = new Map<string, number>()
@@ -40,7 +40,7 @@ export function referencesOf (formula: string, model: Model): Reference[] {
     pattern.lastIndex = at
     return pattern.exec(formula)
   }
-  for (let at = 1; at < formula.length;) {
+  for (let at = 1; at < formula.length; ) {
     const reference = match(REFERENCE, at)
     const cells = reference === null ? null : cellsOf(reference[3]!, model)
     if (reference !== null && cells !== null) {
@@ -57,7 +57,7 @@ export function referencesOf (formula: string, model: Model): Reference[] {
 }
 
 /** The cells of an address such as `A1:B2`, `C:C` or `4:7`. */
-function cellsOf (address: string, { rows, cols }: Model): Selection | null {
+function cellsOf(address: string, { rows, cols }: Model): Selection | null {
   const [one = '', other = one] = address.replaceAll('$', '').split(':')
   const last: At = [rows.count - 1, cols.count - 1]
   const corner = (name: string, isLast: boolean): At | null => {
@@ -71,7 +71,7 @@ function cellsOf (address: string, { rows, cols }: Model): Selection | null {
 }
 
 /** Changes the `$` of the reference at the caret, as F4 does: A1, $A$1, A$1, $A1. Returns text and caret. */
-export function turnDollars (formula: string, caret: number, model: Model): [string, number] | null {
+export function cycleAbsolute(formula: string, caret: number, model: Model): [string, number] | null {
   const found = referencesOf(formula, model).find(({ start, end }) => start <= caret && caret <= end)
   if (found === undefined) return null
   const text = formula.slice(found.start, found.end)
@@ -82,8 +82,11 @@ export function turnDollars (formula: string, caret: number, model: Model): [str
   const [col, row] = [first !== '', isWhole ? first !== '' : second !== '']
   const newCol = col === row ? !col : row
   const newRow = isWhole ? newCol : col === row
-  const turned = address.replaceAll('$', '').toUpperCase()
-    .replace(/[A-Z]+/g, name => newCol ? `$${name}` : name).replace(/\d+/g, number => newRow ? `$${number}` : number)
+  const turned = address
+    .replaceAll('$', '')
+    .toUpperCase()
+    .replace(/[A-Z]+/g, name => (newCol ? `$${name}` : name))
+    .replace(/\d+/g, number => (newRow ? `$${number}` : number))
   const start = found.start + from
   return [formula.slice(0, start) + turned + formula.slice(found.end), start + turned.length]
 }
@@ -92,10 +95,14 @@ export function turnDollars (formula: string, caret: number, model: Model): [str
 export class References {
   private readonly letters = new Map<HTMLTextAreaElement, HTMLElement>()
 
-  constructor (private readonly editor: Editor, private readonly model: Model, private readonly grid: Grid) {}
+  constructor(
+    private readonly editor: Editor,
+    private readonly model: Model,
+    private readonly grid: Grid,
+  ) {}
 
   /** Follows the text, the shown sheet and the place of the editor. */
-  show (): void {
+  show(): void {
     const { editor, model } = this
     const found = editor.isEditing ? referencesOf(editor.bar.value, model) : []
     for (const field of [editor.bar, editor.field]) this.color(field, found)
@@ -107,14 +114,14 @@ export class References {
   }
 
   /** The cells to point at after an arrow key. */
-  next (way: NonNullable<Step>, extend: boolean): Selection {
+  next(way: NonNullable<Step>, extend: boolean): Selection {
     const from = this.editor.pointedAt ?? { active: this.editor.cell!.at, extent: this.editor.cell!.at }
     const to = next(this.model, from.extent, way)
     return { active: extend ? from.active : to, extent: to }
   }
 
   /** A field has only one colour. So its letters are hidden, and others lie over it. */
-  private color (field: HTMLTextAreaElement, found: Reference[]): void {
+  private color(field: HTMLTextAreaElement, found: Reference[]): void {
     const known = this.letters.get(field)
     const isColored = found.length > 0 && !field.hidden
     field.classList.toggle('is-colored', isColored)
@@ -129,7 +136,9 @@ export class References {
       field.after(letters)
       const { font, padding, borderWidth, whiteSpace } = getComputedStyle(field)
       Object.assign(letters.style, { font, padding, borderWidth, whiteSpace })
-      field.addEventListener('scroll', () => { letters.scrollLeft = field.scrollLeft })
+      field.addEventListener('scroll', () => {
+        letters.scrollLeft = field.scrollLeft
+      })
     }
     const { value } = field
     let end = 0

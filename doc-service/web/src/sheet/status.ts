@@ -1,14 +1,14 @@
 // What the status line and the header say about a sheet.
 
-import { person, type Person } from '../person'
+import { type Person, person } from '../person'
 import type { Session } from '../session'
 import { words } from '../words'
 import { explained } from './errors'
-import type { Summary } from './messages'
-import { rectangle, type Model } from './model'
+import { type Model, rectangle } from './model'
+import type { Summary } from './protocol'
 
 /** Sums up the selected cells, or explains the error of a single one. */
-export function summarize (session: Session, model: Model, summary?: Summary): void {
+export function summarize(session: Session, model: Model, summary?: Summary): void {
   const { top, bottom, left, right } = rectangle(model.selection)
   if (top === bottom && left === right) {
     const { error, text = '' } = model.cell(top, left) ?? {}
@@ -21,7 +21,7 @@ export function summarize (session: Session, model: Model, summary?: Summary): v
 }
 
 /** Shows who is in the sheet, each person once. */
-export function showPeople (session: Session, model: Model): void {
+export function showPeople(session: Session, model: Model): void {
   const { name, color } = session
   const everybody = [{ name, color: model.color ?? color }, ...model.people].map(one => person(one.name, one.color))
   const once = new Map<string, Person>(everybody.map(one => [`${one.color} ${one.name}`, one]))

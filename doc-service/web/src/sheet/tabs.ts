@@ -4,7 +4,7 @@ import { askForText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { words } from '../words'
-import type { Tab } from './messages'
+import type { Tab } from './protocol'
 
 interface Handlers {
   show: (sheet: string) => void
@@ -20,47 +20,65 @@ export class Tabs {
   readonly element = h('div', { class: 'sheet-tabs' })
   private shown = ''
 
-  constructor (private readonly on: Handlers) {}
+  constructor(private readonly on: Handlers) {}
 
-  draw (tabs: Tab[], current: string, canWrite: boolean): void {
+  draw(tabs: Tab[], current: string, canWrite: boolean): void {
     const state = JSON.stringify([tabs, current, canWrite])
     if (state === this.shown) return
     this.shown = state
     const hadFocus = this.element.contains(document.activeElement)
     const buttons = tabs.map(tab => this.button(tab, tab.id === current, canWrite, tabs.length > 1))
     const list = h('div', { class: 'tab-list', role: 'tablist', 'aria-label': words.grid.sheets }, ...buttons)
-    const add = h('button', {
-      type: 'button', class: 'plain', 'aria-label': words.grid.addSheet, title: words.grid.addSheet, onclick: () => this.on.add()
-    }, icon('plus'))
+    const add = h(
+      'button',
+      {
+        type: 'button',
+        class: 'plain',
+        'aria-label': words.grid.addSheet,
+        title: words.grid.addSheet,
+        onclick: () => this.on.add(),
+      },
+      icon('plus'),
+    )
     fill(this.element, canWrite && add, list)
     const selected = buttons.find(button => button.getAttribute('aria-selected') === 'true')
     selected?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
     if (hadFocus) selected?.focus()
   }
 
-  private button (tab: Tab, isShown: boolean, canWrite: boolean, canDelete: boolean): HTMLElement {
+  private button(tab: Tab, isShown: boolean, canWrite: boolean, canDelete: boolean): HTMLElement {
     const rename = (): void => {
       if (!canWrite) return
       askForText(words.grid.renameSheet, words.grid.sheetName, tab.name, words.rename, async name => this.on.rename(tab.id, name))
     }
     const keys = (event: KeyboardEvent): void => {
-      const next = { ArrowLeft: 'previousElementSibling', ArrowRight: 'nextElementSibling' }[event.key] as 'nextElementSibling' | undefined
+      const next = { ArrowLeft: 'previousElementSibling', ArrowRight: 'nextElementSibling' }[event.key] as
+        | 'nextElementSibling'
+        | undefined
       if (event.key === 'F2') rename()
       else if (event.key === 'Delete' && canWrite && canDelete) this.on.remove(tab)
       else if (next !== undefined) (button[next] as HTMLElement | null)?.click()
       else return
       event.preventDefault()
     }
-    const button = h('button', {
-      type: 'button', role: 'tab', 'aria-selected': String(isShown), tabindex: isShown ? 0 : -1,
-      title: canWrite ? words.grid.tabHint : false,
-      onclick: ({ detail: clicks }) => {
-        this.on.show(tab.id)
-        // Who chooses with keys goes on to the next tab.
-        if (clicks > 0) this.on.focus()
+    const button = h(
+      'button',
+      {
+        type: 'button',
+        role: 'tab',
+        'aria-selected': String(isShown),
+        tabindex: isShown ? 0 : -1,
+        title: canWrite ? words.grid.tabHint : false,
+        onclick: ({ detail: clicks }) => {
+          this.on.show(tab.id)
+          // Who chooses with keys goes on to the next tab.
+          if (clicks > 0) this.on.focus()
+        },
+        ondblclick: rename,
+        onkeydown: keys,
       },
-      ondblclick: rename, onkeydown: keys
-    }, tab.name)
+      tab.name,
+    )
     return button
   }
 }

@@ -2,14 +2,14 @@
 // looks.
 
 import { askForText } from '../ui/dialog'
-import { h, setAttribute, type Child } from '../ui/dom'
-import { icon, type IconName } from '../ui/icons'
+import { type Child, h, setAttribute } from '../ui/dom'
+import { type IconName, icon } from '../ui/icons'
 import { openPanel } from '../ui/menu'
 import { words } from '../words'
-import {
-  PALETTE, lineOf, swatch, type Border, type Choice, type LineKind, type NumberChoice, type Restyle, type Sides, type StyleChange, type ToolState
-} from './formatting'
+import { lineOf, PALETTE, swatch } from './formatting'
 import { shortcut } from './menu'
+import type { Border, BorderLine, Choice, NumberChoice, Sides, StyleChange, Tools as ToolState } from './protocol'
+import type { Restyle } from './requests'
 
 interface Handlers {
   /** Changes the selected cells. */
@@ -22,11 +22,16 @@ interface Handlers {
   focus: () => void
 }
 
-const LINES: LineKind[] = ['thin', 'medium', 'thick', 'dashed', 'dotted', 'double']
+const LINES: BorderLine[] = ['thin', 'medium', 'thick', 'dashed', 'dotted', 'double']
 const SIDES: Array<Sides | 'none'> = ['all', 'outer', 'inner', 'none', 'top', 'bottom', 'left', 'right']
 
 /** A button of a menu. */
-interface Entry { name: string, content: Child[], isOn?: boolean, run: () => void }
+interface Entry {
+  name: string
+  content: Child[]
+  isOn?: boolean
+  run: () => void
+}
 
 /** Letters that stand for a picture: the style sheet draws them. A person with a screen reader hears only the
  *  name of the button. */
@@ -44,35 +49,58 @@ export class Tools {
   private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
   private readonly fewer = this.button(words.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
   private readonly more = this.button(words.formatting.more, [drawn('.00')], () => this.decimals('more'))
-  private readonly currency = this.button(`${words.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () => this.choose('currency'))
-  private readonly color = this.menu('letters', words.formatting.color, () => this.colors('color', words.formatting.usualColor, 1))
+  private readonly currency = this.button(`${words.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () =>
+    this.choose('currency'),
+  )
+  private readonly color = this.menu('letters', words.formatting.color, () =>
+    this.colors('color', words.formatting.usualColor, 1),
+  )
   private readonly fill = this.menu('bucket', words.formatting.fill, () => this.colors('fill', words.formatting.noColor, 2))
 
-  constructor (private readonly on: Handlers) {
+  constructor(private readonly on: Handlers) {
     const { formatting } = words
     this.numberMenu.classList.add('number-format')
     this.numberMenu.prepend(this.number)
     const percent = this.button(`${formatting.choices.percent} (${shortcut('⇧5')})`, ['%'], () => this.choose('percent'))
     const group = (...buttons: HTMLElement[]): HTMLElement => h('div', { class: 'tools' }, ...buttons)
-    this.element = h('div', { class: 'sheet-tools', role: 'toolbar', 'aria-label': formatting.tools },
+    this.element = h(
+      'div',
+      { class: 'sheet-tools', role: 'toolbar', 'aria-label': formatting.tools },
       group(this.numberMenu, this.currency, percent, this.fewer, this.more),
       group(
         this.toggle('bold', `${words.bold} (${shortcut('B')})`, 'bold', state => state.bold === true),
         this.toggle('italic', `${words.italic} (${shortcut('I')})`, 'italic', state => state.italic === true),
         this.toggle('underline', `${formatting.underline} (${shortcut('U')})`, 'underline', state => state.underline === true),
-        this.toggle('strike', formatting.strike, 'strike', state => state.strike === true)),
-      group(this.color, this.fill, this.menu('borders', formatting.borders, () => this.borders())),
+        this.toggle('strike', formatting.strike, 'strike', state => state.strike === true),
+      ),
+      group(
+        this.color,
+        this.fill,
+        this.menu('borders', formatting.borders, () => this.borders()),
+      ),
       group(
         this.menu('alignLeft', formatting.position, () => this.positions()),
-        this.toggle('wrap', formatting.wrap, () => ({ do: 'format', change: { wrap: this.state.wrap !== true } }), state => state.wrap === true),
-        this.toggle('merge', formatting.merge, () => ({ do: this.state.merged === true ? 'unmerge' : 'merge' }), state => state.merged === true),
+        this.toggle(
+          'wrap',
+          formatting.wrap,
+          () => ({ do: 'format', change: { wrap: this.state.wrap !== true } }),
+          state => state.wrap === true,
+        ),
+        this.toggle(
+          'merge',
+          formatting.merge,
+          () => ({ do: this.state.merged === true ? 'unmerge' : 'merge' }),
+          state => state.merged === true,
+        ),
         this.button(`${formatting.clear} (${shortcut('\\')})`, [icon('eraser')], () => this.format('clear')),
-        this.button(formatting.conditions.title, [icon('conditions')], () => this.on.conditions())))
+        this.button(formatting.conditions.title, [icon('conditions')], () => this.on.conditions()),
+      ),
+    )
     this.show({})
   }
 
   /** Shows how the active cell looks. */
-  show (state: Partial<ToolState>): void {
+  show(state: Partial<ToolState>): void {
     this.state = state
     for (const [button, isOn] of this.toggles) button.setAttribute('aria-pressed', String(isOn(state)))
     const { choice = 'general' } = state
@@ -85,14 +113,14 @@ export class Tools {
   }
 
   /** Takes the number formats of the person's country. */
-  setFormats (formats: NumberChoice[]): void {
+  setFormats(formats: NumberChoice[]): void {
     this.formats = formats
     const symbol = /[^\d.,\s]+/.exec(formats.find(({ choice }) => choice === 'currency')?.example ?? '')?.[0]
     this.currency.textContent = symbol ?? '$'
   }
 
   /** Acts on a key with Ctrl. Returns false if the key is another one. */
-  pressed ({ key, code, shiftKey }: KeyboardEvent): boolean {
+  pressed({ key, code, shiftKey }: KeyboardEvent): boolean {
     const digits: Record<string, Choice> = { Digit1: 'number', Digit3: 'date', Digit4: 'currency', Digit5: 'percent' }
     const aligns = { e: 'center', r: 'right' } as const
     const letter = key.toLowerCase()
@@ -104,16 +132,16 @@ export class Tools {
     return true
   }
 
-  private format (change: StyleChange): void {
+  private format(change: StyleChange): void {
     this.on.restyle({ do: 'format', change })
   }
 
-  private choose (choice: Choice): void {
+  private choose(choice: Choice): void {
     const found = this.formats.find(format => format.choice === choice)
     if (found !== undefined) this.format({ number: found.code ?? null })
   }
 
-  private decimals (way: 'fewer' | 'more'): void {
+  private decimals(way: 'fewer' | 'more'): void {
     this.on.whenKnown(() => {
       const code = this.state[way]
       if (code != null) this.format({ number: code })
@@ -122,15 +150,27 @@ export class Tools {
 
   // Buttons
 
-  private button (name: string, content: Child[], run: (event: MouseEvent) => void): HTMLButtonElement {
-    return h('button', {
-      // The grid keeps the focus.
-      type: 'button', class: 'tool', 'aria-label': name, title: name, onpointerdown: event => event.preventDefault(), onclick: run
-    }, ...content)
+  private button(name: string, content: Child[], run: (event: MouseEvent) => void): HTMLButtonElement {
+    return h(
+      'button',
+      {
+        // The grid keeps the focus.
+        type: 'button',
+        class: 'tool',
+        'aria-label': name,
+        title: name,
+        onpointerdown: event => event.preventDefault(),
+        onclick: run,
+      },
+      ...content,
+    )
   }
 
-  private toggle (
-    name: IconName, label: string, change: 'bold' | 'italic' | 'underline' | 'strike' | (() => Restyle), isOn: (state: Partial<ToolState>) => boolean
+  private toggle(
+    name: IconName,
+    label: string,
+    change: 'bold' | 'italic' | 'underline' | 'strike' | (() => Restyle),
+    isOn: (state: Partial<ToolState>) => boolean,
   ): HTMLButtonElement {
     const button = this.button(label, [icon(name)], () => {
       if (typeof change === 'string') this.on.restyle({ do: change })
@@ -140,18 +180,27 @@ export class Tools {
     return button
   }
 
-  private menu (name: IconName, label: string, open: () => [Child[], HTMLButtonElement[]]): HTMLButtonElement {
+  private menu(name: IconName, label: string, open: () => [Child[], HTMLButtonElement[]]): HTMLButtonElement {
     let close: (() => void) | null = null
     const button = this.button(label, [icon(name)], () => {
       if (close !== null) return close()
       button.setAttribute('aria-expanded', 'true')
       const { left, top, bottom } = button.getBoundingClientRect()
       const [content, entries] = open()
-      close = openPanel(label, content, entries, { left, right: left, top, bottom }, {
-        focus: () => this.on.focus(),
-        owns: target => button.contains(target),
-        closed: () => { close = null; button.setAttribute('aria-expanded', 'false') }
-      })
+      close = openPanel(
+        label,
+        content,
+        entries,
+        { left, right: left, top, bottom },
+        {
+          focus: () => this.on.focus(),
+          owns: target => button.contains(target),
+          closed: () => {
+            close = null
+            button.setAttribute('aria-expanded', 'false')
+          },
+        },
+      )
       this.close = close
     })
     button.setAttribute('aria-haspopup', 'menu')
@@ -162,72 +211,97 @@ export class Tools {
   /** Closes the open menu. */
   private close: () => void = () => {}
 
-  private entry ({ name, content, isOn, run }: Entry, stays = false): HTMLButtonElement {
-    const button = h('button', {
-      type: 'button',
-      role: isOn === undefined ? 'menuitem' : 'menuitemradio',
-      tabindex: -1,
-      'aria-label': name,
-      title: name,
-      onclick: () => {
-        if (!stays) { this.close(); this.on.focus() }
-        run()
-      }
-    }, ...content)
+  private entry({ name, content, isOn, run }: Entry, stays = false): HTMLButtonElement {
+    const button = h(
+      'button',
+      {
+        type: 'button',
+        role: isOn === undefined ? 'menuitem' : 'menuitemradio',
+        tabindex: -1,
+        'aria-label': name,
+        title: name,
+        onclick: () => {
+          if (!stays) {
+            this.close()
+            this.on.focus()
+          }
+          run()
+        },
+      },
+      ...content,
+    )
     if (isOn !== undefined) setAttribute(button, 'aria-checked', String(isOn))
     return button
   }
 
   // Menus
 
-  private numbers (): [Child[], HTMLButtonElement[]] {
+  private numbers(): [Child[], HTMLButtonElement[]] {
     const { formatting } = words
-    const entries = this.formats.map(({ choice, code, example }) => this.entry({
-      name: `${formatting.choices[choice]} ${example}`,
-      content: [formatting.choices[choice], h('span', { class: 'keys' }, example)],
-      isOn: this.state.choice === choice,
-      run: () => this.format({ number: code ?? null })
-    }))
-    entries.push(this.entry({ name: formatting.custom, content: [`${formatting.custom}…`], run: () => this.on.whenKnown(() => this.askFormat()) }))
+    const entries = this.formats.map(({ choice, code, example }) =>
+      this.entry({
+        name: `${formatting.choices[choice]} ${example}`,
+        content: [formatting.choices[choice], h('span', { class: 'keys' }, example)],
+        isOn: this.state.choice === choice,
+        run: () => this.format({ number: code ?? null }),
+      }),
+    )
+    entries.push(
+      this.entry({
+        name: formatting.custom,
+        content: [`${formatting.custom}…`],
+        run: () => this.on.whenKnown(() => this.askFormat()),
+      }),
+    )
     return [entries, entries]
   }
 
-  private askFormat (): void {
+  private askFormat(): void {
     const { formatting } = words
     askForText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', words.grid.apply, async code => {
       this.format({ number: code })
     })
   }
 
-  private colors (what: 'color' | 'fill', none: string, column: 1 | 2): [Child[], HTMLButtonElement[]] {
-    const change = (color: string | null): StyleChange => what === 'color' ? { color } : { fill: color }
+  private colors(what: 'color' | 'fill', none: string, column: 1 | 2): [Child[], HTMLButtonElement[]] {
+    const change = (color: string | null): StyleChange => (what === 'color' ? { color } : { fill: color })
     const usual = this.entry({ name: none, content: [none], run: () => this.format(change(null)) })
-    const colors = PALETTE.map(shade => this.entry({
-      name: words.formatting.colors[shade[0]] ?? shade[0],
-      content: [swatch(shade[column])],
-      isOn: this.state[what] === shade[column],
-      run: () => this.format(change(shade[column]))
-    }))
-    return [[usual, h('div', { class: 'swatches', role: 'none' }, ...colors)], [usual, ...colors]]
+    const colors = PALETTE.map(shade =>
+      this.entry({
+        name: words.formatting.colors[shade[0]] ?? shade[0],
+        content: [swatch(shade[column])],
+        isOn: this.state[what] === shade[column],
+        run: () => this.format(change(shade[column])),
+      }),
+    )
+    return [
+      [usual, h('div', { class: 'swatches', role: 'none' }, ...colors)],
+      [usual, ...colors],
+    ]
   }
 
-  private borders (): [Child[], HTMLButtonElement[]] {
+  private borders(): [Child[], HTMLButtonElement[]] {
     const { formatting } = words
-    const sides = SIDES.map(side => this.entry({
-      name: formatting.sides[side],
-      content: [h('i', { class: `sides of-${side}` })],
-      run: () => this.format({ borders: side === 'none' ? ['all', null] : [side, this.border] })
-    }))
+    const sides = SIDES.map(side =>
+      this.entry({
+        name: formatting.sides[side],
+        content: [h('i', { class: `sides of-${side}` })],
+        run: () => this.format({ borders: side === 'none' ? ['all', null] : [side, this.border] }),
+      }),
+    )
     const choices = <T>(all: T[], entry: (one: T) => Entry): HTMLButtonElement[] => {
       const buttons: HTMLButtonElement[] = all.map(one => {
         const { run, ...rest } = entry(one)
-        const button: HTMLButtonElement = this.entry({
-          ...rest,
-          run: () => {
-            run()
-            buttons.forEach(other => other.setAttribute('aria-checked', String(other === button)))
-          }
-        }, true)
+        const button: HTMLButtonElement = this.entry(
+          {
+            ...rest,
+            run: () => {
+              run()
+              buttons.forEach(other => other.setAttribute('aria-checked', String(other === button)))
+            },
+          },
+          true,
+        )
         return button
       })
       return buttons
@@ -235,28 +309,60 @@ export class Tools {
     const lines = choices(LINES, k => {
       const sample = h('i', { class: 'line-sample' })
       sample.style.borderTop = lineOf({ k })
-      return { name: formatting.lines[k], content: [sample], isOn: this.border.k === k, run: () => { this.border = { ...this.border, k } } }
+      return {
+        name: formatting.lines[k],
+        content: [sample],
+        isOn: this.border.k === k,
+        run: () => {
+          this.border = { ...this.border, k }
+        },
+      }
     })
     const colors = choices([['', ''], ...PALETTE], ([name = '', letters = '']) => ({
       name: formatting.colors[name] ?? formatting.usualColor,
       content: [swatch(letters === '' ? 'currentcolor' : letters)],
       isOn: (this.border.c ?? '') === letters,
-      run: () => { this.border = letters === '' ? { k: this.border.k } : { ...this.border, c: letters } }
+      run: () => {
+        this.border = letters === '' ? { k: this.border.k } : { ...this.border, c: letters }
+      },
     }))
     const row = (name: string, buttons: HTMLElement[]): HTMLElement => h('div', { class: name, role: 'none' }, ...buttons)
-    return [[row('swatches of-sides', sides), row('swatches of-lines', lines), row('swatches', colors)], [...sides, ...lines, ...colors]]
+    return [
+      [row('swatches of-sides', sides), row('swatches of-lines', lines), row('swatches', colors)],
+      [...sides, ...lines, ...colors],
+    ]
   }
 
-  private positions (): [Child[], HTMLButtonElement[]] {
+  private positions(): [Child[], HTMLButtonElement[]] {
     const { positions } = words.formatting
-    const across = ([['left', 'alignLeft'], ['center', 'alignCenter'], ['right', 'alignRight']] as const).map(([align, name]) => this.entry({
-      name: positions[align], content: [icon(name)], isOn: this.state.align === align,
-      run: () => this.on.whenKnown(() => this.format({ align: this.state.align === align ? null : align }))
-    }))
-    const down = ([['top', 'atTop'], ['middle', 'inMiddle'], ['bottom', 'atBottom']] as const).map(([vertical, name]) => this.entry({
-      name: positions[vertical], content: [icon(name)], isOn: this.state.vertical === vertical,
-      run: () => this.on.whenKnown(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical }))
-    }))
+    const across = (
+      [
+        ['left', 'alignLeft'],
+        ['center', 'alignCenter'],
+        ['right', 'alignRight'],
+      ] as const
+    ).map(([align, name]) =>
+      this.entry({
+        name: positions[align],
+        content: [icon(name)],
+        isOn: this.state.align === align,
+        run: () => this.on.whenKnown(() => this.format({ align: this.state.align === align ? null : align })),
+      }),
+    )
+    const down = (
+      [
+        ['top', 'atTop'],
+        ['middle', 'inMiddle'],
+        ['bottom', 'atBottom'],
+      ] as const
+    ).map(([vertical, name]) =>
+      this.entry({
+        name: positions[vertical],
+        content: [icon(name)],
+        isOn: this.state.vertical === vertical,
+        run: () => this.on.whenKnown(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical })),
+      }),
+    )
     return [[h('div', { class: 'swatches of-positions', role: 'none' }, ...across, ...down)], [...across, ...down]]
   }
 }

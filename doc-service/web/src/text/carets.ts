@@ -1,8 +1,8 @@
 // The carets and selections of others. They are drawn in layers above and below the text, so that neither
 // input methods nor screen readers meet them in it.
 
-import { RectangleMarker, ViewPlugin, layer, type EditorView, type LayerMarker, type ViewUpdate } from '@codemirror/view'
 import { Annotation, EditorSelection, type Extension } from '@codemirror/state'
+import { type EditorView, type LayerMarker, layer, RectangleMarker, ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import type { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
 import { everybody, type Peer } from '../people'
@@ -27,53 +27,56 @@ interface Place {
 }
 
 /** Shows the carets of others, and tells them this person's own. */
-export function carets (text: Y.Text, awareness: Awareness): Extension {
+export function carets(text: Y.Text, awareness: Awareness): Extension {
   const places = new Places(text, awareness)
-  const isNews = (update: ViewUpdate): boolean => update.docChanged || update.geometryChanged || update.viewportChanged ||
+  const isNews = (update: ViewUpdate): boolean =>
+    update.docChanged ||
+    update.geometryChanged ||
+    update.viewportChanged ||
     update.transactions.some(transaction => transaction.annotation(moved) === true)
   const selections = layer({
     above: false,
     class: 'cm-selections-of-others',
     update: isNews,
-    markers: view => places.of(view).flatMap(place => selectionOf(view, place))
+    markers: view => places.of(view).flatMap(place => selectionOf(view, place)),
   })
   const heads = layer({
     above: true,
     class: 'cm-carets-of-others',
     update: isNews,
-    markers: view => places.of(view).flatMap(place => caretOf(view, place))
+    markers: view => places.of(view).flatMap(place => caretOf(view, place)),
   })
   return [selections, heads, listener(places, awareness), reporter(text, awareness)]
 }
 
 /** Positions of all carets. */
 class Places {
-  private readonly known = new Map<number, { state: string, movedAt: number }>()
+  private readonly known = new Map<number, { state: string; movedAt: number }>()
 
-  constructor (private readonly text: Y.Text, private readonly awareness: Awareness) {}
+  constructor(
+    private readonly text: Y.Text,
+    private readonly awareness: Awareness,
+  ) {}
 
-  of (view: EditorView): Place[] {
+  of(view: EditorView): Place[] {
     return everybody(this.awareness).peers.flatMap(peer => {
-      const cursor = peer.state.cursor as { anchor?: unknown, head?: unknown } | null | undefined
+      const cursor = peer.state.cursor as { anchor?: unknown; head?: unknown } | null | undefined
       if (cursor === null || typeof cursor !== 'object') return []
       const [anchor, head] = [this.index(cursor.anchor), this.index(cursor.head)]
       if (anchor === null || head === null) return []
       const length = view.state.doc.length
-      return [{
-        person: peer.person,
-        anchor: Math.min(anchor, length),
-        head: Math.min(head, length),
-        movedAt: this.movedAt(peer)
-      }]
+      return [
+        { person: peer.person, anchor: Math.min(anchor, length), head: Math.min(head, length), movedAt: this.movedAt(peer) },
+      ]
     })
   }
 
   /** Forgets people who have left. */
-  retain (clients: Map<number, unknown>): void {
+  retain(clients: Map<number, unknown>): void {
     for (const client of this.known.keys()) if (!clients.has(client)) this.known.delete(client)
   }
 
-  private movedAt (peer: Peer): number {
+  private movedAt(peer: Peer): number {
     const state = JSON.stringify(peer.state.cursor)
     let known = this.known.get(peer.client)
     if (known?.state !== state) {
@@ -84,7 +87,7 @@ class Places {
   }
 
   /** Resolves a position. Other programs may write anything into it. */
-  private index (json: unknown): number | null {
+  private index(json: unknown): number | null {
     try {
       const position = Y.createRelativePositionFromJSON(json)
       const found = Y.createAbsolutePositionFromRelativePosition(position, this.text.doc!)
@@ -96,71 +99,80 @@ class Places {
 }
 
 /** Draws anew when somebody moves, comes or goes. */
-const listener = (places: Places, awareness: Awareness): Extension => ViewPlugin.define(view => {
-  const changed = ({ added, updated, removed }: Record<'added' | 'updated' | 'removed', number[]>): void => {
-    if ([...added, ...updated, ...removed].every(client => client === awareness.clientID)) return
-    places.retain(awareness.getStates())
-    // The change may come in the middle of an update of the view.
-    queueMicrotask(() => view.dispatch({ annotations: moved.of(true) }))
-  }
-  awareness.on('change', changed)
-  return { destroy: () => awareness.off('change', changed) }
-})
+const listener = (places: Places, awareness: Awareness): Extension =>
+  ViewPlugin.define(view => {
+    const changed = ({ added, updated, removed }: Record<'added' | 'updated' | 'removed', number[]>): void => {
+      if ([...added, ...updated, ...removed].every(client => client === awareness.clientID)) return
+      places.retain(awareness.getStates())
+      // The change may come in the middle of an update of the view.
+      queueMicrotask(() => view.dispatch({ annotations: moved.of(true) }))
+    }
+    awareness.on('change', changed)
+    return { destroy: () => awareness.off('change', changed) }
+  })
 
 /** Tells the others where this person's caret is, at most once in a while. */
-const reporter = (text: Y.Text, awareness: Awareness): Extension => ViewPlugin.define(view => {
-  let timer: ReturnType<typeof setTimeout> | undefined
-  let isClosed = false
-  const report = (): void => {
-    timer = undefined
-    if (isClosed) return
-    const { anchor, head } = view.state.selection.main
-    const at = (index: number): unknown =>
-      Y.relativePositionToJSON(Y.createRelativePositionFromTypeIndex(text, Math.min(index, text.length)))
-    const cursor = { anchor: at(anchor), head: at(head) }
-    if (JSON.stringify(cursor) !== JSON.stringify(awareness.getLocalState()?.cursor)) {
-      awareness.setLocalStateField('cursor', cursor)
-    }
-  }
-  return {
-    update (update) {
-      const isOwn = update.selectionSet || update.focusChanged || update.docChanged
-      // Before the first click or key, the person is only looking.
-      if (isOwn && (view.hasFocus || awareness.getLocalState()?.cursor !== undefined)) {
-        timer ??= setTimeout(report, CARET_WAIT_MS)
+const reporter = (text: Y.Text, awareness: Awareness): Extension =>
+  ViewPlugin.define(view => {
+    let timer: ReturnType<typeof setTimeout> | undefined
+    let isClosed = false
+    const report = (): void => {
+      timer = undefined
+      if (isClosed) return
+      const { anchor, head } = view.state.selection.main
+      const at = (index: number): unknown =>
+        Y.relativePositionToJSON(Y.createRelativePositionFromTypeIndex(text, Math.min(index, text.length)))
+      const cursor = { anchor: at(anchor), head: at(head) }
+      if (JSON.stringify(cursor) !== JSON.stringify(awareness.getLocalState()?.cursor)) {
+        awareness.setLocalStateField('cursor', cursor)
       }
-    },
-    destroy () {
-      isClosed = true
-      clearTimeout(timer)
     }
-  }
-})
+    return {
+      update(update) {
+        const isOwn = update.selectionSet || update.focusChanged || update.docChanged
+        // Before the first click or key, the person is only looking.
+        if (isOwn && (view.hasFocus || awareness.getLocalState()?.cursor !== undefined)) {
+          timer ??= setTimeout(report, CARET_WAIT_MS)
+        }
+      },
+      destroy() {
+        isClosed = true
+        clearTimeout(timer)
+      },
+    }
+  })
 
-function selectionOf (view: EditorView, { person, anchor, head }: Place): LayerMarker[] {
+function selectionOf(view: EditorView, { person, anchor, head }: Place): LayerMarker[] {
   if (anchor === head) return []
   const range = EditorSelection.range(anchor, head)
   return RectangleMarker.forRange(view, '', range).map(area => new Drawn(area, person, 'selection', 0))
 }
 
-function caretOf (view: EditorView, { person, head, movedAt }: Place): LayerMarker[] {
+function caretOf(view: EditorView, { person, head, movedAt }: Place): LayerMarker[] {
   const [area] = RectangleMarker.forRange(view, '', EditorSelection.cursor(head))
   return area === undefined ? [] : [new Drawn(area, person, 'caret', movedAt)]
 }
 
 /** A caret with its name, or a piece of a selection. */
 class Drawn implements LayerMarker {
-  constructor (
-    private readonly area: RectangleMarker, private readonly person: Person,
-    private readonly kind: 'caret' | 'selection', private readonly movedAt: number
+  constructor(
+    private readonly area: RectangleMarker,
+    private readonly person: Person,
+    private readonly kind: 'caret' | 'selection',
+    private readonly movedAt: number,
   ) {}
 
-  eq (other: Drawn): boolean {
-    return this.area.eq(other.area) && this.kind === other.kind && this.movedAt === other.movedAt &&
-      this.person.name === other.person.name && this.person.color === other.person.color
+  eq(other: Drawn): boolean {
+    return (
+      this.area.eq(other.area) &&
+      this.kind === other.kind &&
+      this.movedAt === other.movedAt &&
+      this.person.name === other.person.name &&
+      this.person.color === other.person.color
+    )
   }
 
-  draw (): HTMLElement {
+  draw(): HTMLElement {
     const isCaret = this.kind === 'caret'
     const element = h('div', { class: `of-other ${this.kind}` }, isCaret && h('span', { class: 'name' }, this.person.name))
     const { left, top, width, height } = this.area

@@ -2,10 +2,18 @@
 
 import { closeBrackets, closeBracketsKeymap } from '@codemirror/autocomplete'
 import { defaultKeymap, indentWithTab } from '@codemirror/commands'
-import { HighlightStyle, bracketMatching, indentOnInput, syntaxHighlighting } from '@codemirror/language'
+import { bracketMatching, HighlightStyle, indentOnInput, syntaxHighlighting } from '@codemirror/language'
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search'
-import { Compartment, EditorState, Prec, type Extension } from '@codemirror/state'
-import { EditorView, drawSelection, dropCursor, highlightActiveLine, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
+import { Compartment, EditorState, type Extension, Prec } from '@codemirror/state'
+import {
+  drawSelection,
+  dropCursor,
+  EditorView,
+  highlightActiveLine,
+  highlightSpecialChars,
+  keymap,
+  lineNumbers,
+} from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { yCollab, yUndoManagerKeymap } from 'y-codemirror.next'
 import type { Awareness } from 'y-protocols/awareness'
@@ -38,7 +46,7 @@ const highlighting = HighlightStyle.define([
   { tag: [tags.typeName, tags.className, tags.namespace, tags.tagName], class: 'tok-typeName' },
   { tag: [tags.function(tags.variableName), tags.function(tags.propertyName), tags.macroName], class: 'tok-function' },
   { tag: [tags.propertyName, tags.attributeName], class: 'tok-propertyName' },
-  { tag: tags.invalid, class: 'tok-invalid' }
+  { tag: tags.invalid, class: 'tok-invalid' },
 ])
 
 /** Everything that the editor needs. */
@@ -61,7 +69,7 @@ export class Editor {
   private form: Form
   private shown: string
 
-  constructor (options: EditorOptions) {
+  constructor(options: EditorOptions) {
     const { text, awareness } = options
     this.undoManager = new Y.UndoManager(text)
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
@@ -80,15 +88,21 @@ export class Editor {
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
           carets(text, awareness),
-          highlightSpecialChars(), drawSelection(), dropCursor(), indentOnInput(), bracketMatching(),
-          highlightSelectionMatches(), search({ top: true }), EditorView.lineWrapping,
+          highlightSpecialChars(),
+          drawSelection(),
+          dropCursor(),
+          indentOnInput(),
+          bracketMatching(),
+          highlightSelectionMatches(),
+          search({ top: true }),
+          EditorView.lineWrapping,
           syntaxHighlighting(highlighting),
           keymap.of([...yUndoManagerKeymap, ...closeBracketsKeymap, ...searchKeymap, ...defaultKeymap, indentWithTab]),
           this.language.of(looks(options.form)),
           this.rights.of(rights(options.canWrite)),
-          this.label.of(named(options.label))
-        ]
-      })
+          this.label.of(named(options.label)),
+        ],
+      }),
     })
     this.shown = options.label
     this.form = options.form
@@ -96,31 +110,34 @@ export class Editor {
   }
 
   /** Sets the name for screen readers. */
-  setLabel (label: string): void {
+  setLabel(label: string): void {
     if (label === this.shown) return
     this.shown = label
     this.view.dispatch({ effects: this.label.reconfigure(named(label)) })
   }
 
   /** A reader can select and search, but not change anything. */
-  setCanWrite (canWrite: boolean): void {
+  setCanWrite(canWrite: boolean): void {
     this.view.dispatch({ effects: this.rights.reconfigure(rights(canWrite)) })
   }
 
   /** Changes the highlighting, and the look of the text. */
-  setForm (form: Form): void {
+  setForm(form: Form): void {
     if (form === this.form) return
     this.form = form
     this.view.dispatch({ effects: this.language.reconfigure(looks(form)) })
     this.loadLanguage()
   }
 
-  private loadLanguage (): void {
+  private loadLanguage(): void {
     const { form } = this
     if (typeof form === 'string') return
-    void form.load().then(support => {
-      if (this.form === form) this.view.dispatch({ effects: this.language.reconfigure([looks(form), support]) })
-    }).catch(() => {})
+    void form
+      .load()
+      .then(support => {
+        if (this.form === form) this.view.dispatch({ effects: this.language.reconfigure([looks(form), support]) })
+      })
+      .catch(() => {})
   }
 }
 
@@ -134,7 +151,7 @@ const rights = (canWrite: boolean): Extension =>
  * Inserts a typed text where the browser cannot: one that was held by type-ahead, and one that replaces several lines.
  * The browser would join those with inline styles, which the service's policy forbids.
  */
-function insertText (event: InputEvent, view: EditorView): boolean {
+function insertText(event: InputEvent, view: EditorView): boolean {
   const { state } = view
   const { from, to } = state.selection.main
   const isTyped = event.inputType === 'insertText' && event.data !== null && !event.isComposing && !state.readOnly
@@ -151,14 +168,16 @@ const prose: Extension = [
   EditorView.contentAttributes.of({ spellcheck: 'true', autocorrect: 'on', autocapitalize: 'sentences' }),
   markdown,
   // Stronger than the editor's own keys, which select syntax.
-  Prec.high(keymap.of([
-    { key: 'Mod-b', run: formats.around('**') },
-    { key: 'Mod-i', run: formats.around('*') },
-    { key: 'Mod-k', run: formats.link }
-  ]))
+  Prec.high(
+    keymap.of([
+      { key: 'Mod-b', run: formats.around('**') },
+      { key: 'Mod-i', run: formats.around('*') },
+      { key: 'Mod-k', run: formats.link },
+    ]),
+  ),
 ]
 
 const source: Extension = [look('source'), lineNumbers(), highlightActiveLine(), closeBrackets()]
 
 /** Returns what a text of this form needs, but for its language. */
-const looks = (form: Form): Extension => form === 'markdown' ? prose : form === 'plain' ? look('prose') : source
+const looks = (form: Form): Extension => (form === 'markdown' ? prose : form === 'plain' ? look('prose') : source)

@@ -1,7 +1,7 @@
 // The text of a document that another program keeps in a form of its own. It can be read here.
 
 import { documentPath } from '../address'
-import { requestText, type DocumentInfo } from '../api'
+import { type DocumentInfo, requestText } from '../api'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
 import { words } from '../words'
@@ -12,7 +12,11 @@ export class ForeignText {
   private isAsking = false
   private isStale = false
 
-  constructor (root: HTMLElement, private readonly document: DocumentInfo, session: Session) {
+  constructor(
+    root: HTMLElement,
+    private readonly document: DocumentInfo,
+    session: Session,
+  ) {
     session.report({ notice: words.ofAnotherProgram, summary: '' })
     root.append(this.text)
     this.retitle()
@@ -20,20 +24,20 @@ export class ForeignText {
   }
 
   /** Reads the text again. While an answer is awaited, one more request is enough for all changes. */
-  update (): void {
+  update(): void {
     this.isStale = true
     if (!this.isAsking) void this.ask()
   }
 
-  retitle (): void {
+  retitle(): void {
     this.text.setAttribute('aria-label', this.document.title)
   }
 
-  close (): void {
+  close(): void {
     this.text.remove()
   }
 
-  private async ask (): Promise<void> {
+  private async ask(): Promise<void> {
     this.isAsking = true
     while (this.isStale) {
       this.isStale = false

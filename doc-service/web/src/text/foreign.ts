@@ -3,6 +3,9 @@
 
 import * as Y from 'yjs'
 
+/** A shared type of any kind. */
+type AnyType = Y.ContentType['type']
+
 /** Root types of a text document. */
 const [CONTENT, META] = ['content', 'meta']
 
@@ -10,7 +13,7 @@ const [CONTENT, META] = ['content', 'meta']
  * Returns true if the letters of a document are not, or not only, in `content`: the same rule as in the
  * window (`shared/document/src/text/contents/mod.rs`, `is_plain_text`).
  */
-export function isForeign (doc: Y.Doc): boolean {
+export function isForeign(doc: Y.Doc): boolean {
   const roots = [...doc.share].filter(([name, root]) => name !== META && !isEmpty(root))
   const others = roots.filter(([name]) => name !== CONTENT)
   if (others.some(([, root]) => letters(root).trim() !== '')) return true
@@ -19,11 +22,11 @@ export function isForeign (doc: Y.Doc): boolean {
   return roots.length > 0 && content?._start == null
 }
 
-const isEmpty = (type: Y.AbstractType<any>): boolean =>
+const isEmpty = (type: AnyType): boolean =>
   items(type).next().done === true && [...type._map.values()].every(item => item.deleted)
 
 /** Returns true if a type has letters, formats or embedded values. */
-function isText (type: Y.AbstractType<any>): boolean {
+function isText(type: AnyType): boolean {
   for (const { content } of items(type)) {
     if (content instanceof Y.ContentString || content instanceof Y.ContentFormat || content instanceof Y.ContentEmbed) return true
   }
@@ -31,14 +34,16 @@ function isText (type: Y.AbstractType<any>): boolean {
 }
 
 /** Returns the letters in a type and in all types inside it. */
-function letters (type: Y.AbstractType<any>): string {
+function letters(type: AnyType): string {
   const values = [...type._map.values()].filter(item => !item.deleted && !(type instanceof Y.XmlElement))
-  return [...items(type), ...values].map(({ content }) => {
-    if (content instanceof Y.ContentString) return content.str
-    return content instanceof Y.ContentType ? letters(content.type) : ''
-  }).join('')
+  return [...items(type), ...values]
+    .map(({ content }) => {
+      if (content instanceof Y.ContentString) return content.str
+      return content instanceof Y.ContentType ? letters(content.type) : ''
+    })
+    .join('')
 }
 
-function * items (type: Y.AbstractType<any>): Generator<Y.Item, void> {
+function* items(type: AnyType): Generator<Y.Item, void> {
   for (let item = type._start; item !== null; item = item.right) if (!item.deleted) yield item
 }

@@ -5,12 +5,12 @@ import { everybody, once } from '../people'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
 import { words } from '../words'
+import { TextConnection } from './connection'
 import { summary } from './count'
 import { Editor } from './editor'
 import { isForeign } from './foreign'
 import { ForeignText } from './foreign-text'
 import { formOf } from './languages'
-import { Link } from './link'
 import { watchOtherRoots } from './other-roots'
 import { Panes } from './panes'
 
@@ -21,9 +21,9 @@ const CALM_MS = 200
 const CONTENT = 'content'
 
 /** Shows a text in `root`. Returns how to close it. */
-export function open (root: HTMLElement, document: DocumentInfo, session: Session): () => void {
-  const link = new Link(document.id, session)
-  const { awareness } = link.provider
+export function open(root: HTMLElement, document: DocumentInfo, session: Session): () => void {
+  const connection = new TextConnection(document.id, session)
+  const { awareness } = connection.provider
   const waiting = h('p', { class: 'empty quiet' }, words.opening)
   root.append(waiting)
   let page: TextPage | ForeignText | undefined
@@ -42,23 +42,30 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
 
   /** Chooses the page. Another program can make a text its own while it is open. */
   const choose = (): void => {
-    const foreign = isForeign(link.doc)
+    const foreign = isForeign(connection.doc)
     if (page !== undefined && foreign === page instanceof ForeignText) return page.update()
     page?.close()
-    page = foreign ? new ForeignText(root, document, session) : new TextPage(root, document, session, link)
+    page = foreign ? new ForeignText(root, document, session) : new TextPage(root, document, session, connection)
   }
   let timer: ReturnType<typeof setTimeout> | undefined
-  const soon = (): void => { timer ??= setTimeout(() => { timer = undefined; choose() }, CALM_MS) }
+  const soon = (): void => {
+    timer ??= setTimeout(() => {
+      timer = undefined
+      choose()
+    }, CALM_MS)
+  }
   let isClosed = false
-  const forgetOtherRoots = watchOtherRoots(root, document.id, session, link.doc)
-  void link.synced.then(() => {
+  const forgetOtherRoots = watchOtherRoots(root, document.id, session, connection.doc)
+  void connection.synced.then(() => {
     if (isClosed) return
     waiting.remove()
     choose()
-    link.doc.on('update', soon)
+    connection.doc.on('update', soon)
     root.dispatchEvent(new Event('arrived'))
   })
-  const write = (): void => { if (page instanceof TextPage) page.focus() }
+  const write = (): void => {
+    if (page instanceof TextPage) page.focus()
+  }
   root.addEventListener('writing', write)
   const retitled = (): void => page?.retitle()
   root.addEventListener('retitled', retitled)
@@ -73,7 +80,7 @@ export function open (root: HTMLElement, document: DocumentInfo, session: Sessio
     awareness.off('change', showPeople)
     page?.close()
     waiting.remove()
-    link.close()
+    connection.close()
   }
 }
 
@@ -82,41 +89,46 @@ class TextPage {
   private readonly editor: Editor
   private readonly panes: Panes
 
-  constructor (root: HTMLElement, private readonly document: DocumentInfo, private readonly session: Session, link: Link) {
+  constructor(
+    root: HTMLElement,
+    private readonly document: DocumentInfo,
+    private readonly session: Session,
+    connection: TextConnection,
+  ) {
     this.editor = new Editor({
-      text: link.doc.getText(CONTENT),
-      awareness: link.provider.awareness,
+      text: connection.doc.getText(CONTENT),
+      awareness: connection.provider.awareness,
       label: document.title,
       form: formOf(document.title),
-      canWrite: session.canWrite
+      canWrite: session.canWrite,
     })
     this.panes = new Panes(root, this.editor, session.canWrite)
     // What is typed after the end of the connection would reach nobody.
-    link.provider.on('closed', () => this.editor.setCanWrite(false))
+    connection.provider.on('closed', () => this.editor.setCanWrite(false))
     session.report({ notice: session.canWrite ? '' : words.onlyRead })
     this.retitle()
     this.update()
   }
 
-  focus (): void {
+  focus(): void {
     this.editor.view.focus()
   }
 
   /** Counts, and shows the preview anew. */
-  update (): void {
+  update(): void {
     this.session.report({ summary: summary(this.editor.view.state.doc) })
     this.panes.update()
   }
 
   /** Takes the language from the title. */
-  retitle (): void {
+  retitle(): void {
     const form = formOf(this.document.title)
     this.editor.setForm(form)
     this.editor.setLabel(this.document.title)
     this.panes.setForm(form)
   }
 
-  close (): void {
+  close(): void {
     this.panes.close()
     this.editor.view.destroy()
   }

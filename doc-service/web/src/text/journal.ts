@@ -3,7 +3,7 @@
 
 import { mergeUpdates } from 'yjs'
 import { randomId } from '../random'
-import { HAS_EDITS, STORAGE_NAME, keep } from '../storage'
+import { HAS_EDITS, keep, STORAGE_NAME } from '../storage'
 
 const STORE = 'edits'
 
@@ -34,10 +34,13 @@ export class Journal {
   private readonly tab = randomId()
 
   /** `failed` is called when the browser refuses to keep edits. */
-  constructor (private readonly document: string, private readonly failed: () => void) {}
+  constructor(
+    private readonly document: string,
+    private readonly failed: () => void,
+  ) {}
 
   /** Adds an edit. Without a connection it is written at once. */
-  add (number: number, update: Uint8Array, isOnline: boolean): void {
+  add(number: number, update: Uint8Array, isOnline: boolean): void {
     this.edits.push({ number, update, written: false })
     if (this.edits.length >= ENTRIES_MAX) this.merge()
     if (!isOnline) this.write()
@@ -45,7 +48,7 @@ export class Journal {
   }
 
   /** Forgets all edits up to this number. */
-  saved (number: number): void {
+  saved(number: number): void {
     const done = this.edits.filter(edit => edit.number <= number)
     if (done.length === 0) return
     this.edits = this.edits.slice(done.length)
@@ -53,18 +56,20 @@ export class Journal {
   }
 
   /** Writes what is not written yet. */
-  write (): void {
+  write(): void {
     clearTimeout(this.timer)
     this.timer = undefined
     const edits = this.edits.filter(edit => !edit.written)
     if (edits.length === 0) return
-    edits.forEach(edit => { edit.written = true })
+    edits.forEach(edit => {
+      edit.written = true
+    })
     keep(HAS_EDITS, 'yes')
     void change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.failed)
   }
 
   /** Reads the edits that earlier pages left for this document. */
-  async leftovers (): Promise<Leftovers | null> {
+  async leftovers(): Promise<Leftovers | null> {
     const range = IDBKeyRange.bound([this.document], [this.document, []])
     try {
       const store = (await open()).transaction(STORE).objectStore(STORE)
@@ -77,13 +82,13 @@ export class Journal {
   }
 
   /** Removes entries. */
-  forget (keys: IDBValidKey[]): void {
+  forget(keys: IDBValidKey[]): void {
     if (keys.length === 0) return
     // An entry that stays is merged again later, which changes nothing.
     void change(store => keys.forEach(key => store.delete(key))).catch(() => {})
   }
 
-  private merge (): void {
+  private merge(): void {
     const written = this.edits.filter(edit => edit.written).map(edit => this.key(edit))
     const update = mergeUpdates(this.edits.map(edit => edit.update))
     this.edits = [{ number: this.edits.at(-1)!.number, update, written: false }]
@@ -95,14 +100,14 @@ export class Journal {
 }
 
 /** Returns the documents for which there are edits. */
-export async function documentsWithLeftovers (): Promise<string[]> {
+export async function documentsWithLeftovers(): Promise<string[]> {
   const keys = await result((await open()).transaction(STORE).objectStore(STORE).getAllKeys())
   return [...new Set(keys.map(key => (key as string[])[0]!))]
 }
 
 let database: Promise<IDBDatabase> | undefined
 
-function open (): Promise<IDBDatabase> {
+function open(): Promise<IDBDatabase> {
   database ??= new Promise((resolve, reject) => {
     const request = indexedDB.open(STORAGE_NAME, 1)
     request.onupgradeneeded = () => request.result.createObjectStore(STORE)
@@ -113,7 +118,7 @@ function open (): Promise<IDBDatabase> {
 }
 
 /** Changes the store in one transaction, and waits until the browser has it. */
-async function change (edit: (store: IDBObjectStore) => void): Promise<void> {
+async function change(edit: (store: IDBObjectStore) => void): Promise<void> {
   const transaction = (await open()).transaction(STORE, 'readwrite')
   const done = new Promise<void>((resolve, reject) => {
     transaction.oncomplete = () => resolve()
@@ -123,7 +128,8 @@ async function change (edit: (store: IDBObjectStore) => void): Promise<void> {
   await done
 }
 
-const result = <T>(request: IDBRequest<T>): Promise<T> => new Promise((resolve, reject) => {
-  request.onsuccess = () => resolve(request.result)
-  request.onerror = () => reject(request.error)
-})
+const result = <T>(request: IDBRequest<T>): Promise<T> =>
+  new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result)
+    request.onerror = () => reject(request.error)
+  })

@@ -1,7 +1,7 @@
 // The language of a text, by the ending of its title. Markdown is here from the start, and others are loaded
 // when they are needed.
 
-import { LanguageDescription, StreamLanguage, type LanguageSupport } from '@codemirror/language'
+import { LanguageDescription, type LanguageSupport, StreamLanguage } from '@codemirror/language'
 
 const legacy = async (parser: Promise<Parameters<typeof StreamLanguage.define>[0]>): Promise<LanguageSupport> => {
   const { LanguageSupport } = await import('@codemirror/language')
@@ -9,7 +9,10 @@ const legacy = async (parser: Promise<Parameters<typeof StreamLanguage.define>[0
 }
 
 const language = (
-  name: string, extensions: string[], load: () => Promise<LanguageSupport>, alias: string[] = []
+  name: string,
+  extensions: string[],
+  load: () => Promise<LanguageSupport>,
+  alias: string[] = [],
 ): LanguageDescription => LanguageDescription.of({ name, alias: [...alias, ...extensions], extensions, load })
 
 /** Languages of source code, also for blocks in Markdown. */
@@ -19,27 +22,38 @@ export const LANGUAGES: readonly LanguageDescription[] = [
   language('Go', ['go'], async () => (await import('@codemirror/lang-go')).go(), ['golang']),
   language('HTML', ['html', 'htm'], async () => (await import('@codemirror/lang-html')).html()),
   language('Java', ['java'], async () => (await import('@codemirror/lang-java')).java()),
-  language('JavaScript', ['js', 'jsx', 'mjs', 'cjs'],
-    async () => (await import('@codemirror/lang-javascript')).javascript({ jsx: true }), ['javascript']),
+  language(
+    'JavaScript',
+    ['js', 'jsx', 'mjs', 'cjs'],
+    async () => (await import('@codemirror/lang-javascript')).javascript({ jsx: true }),
+    ['javascript'],
+  ),
   language('JSON', ['json'], async () => (await import('@codemirror/lang-json')).json()),
   language('Python', ['py'], async () => (await import('@codemirror/lang-python')).python(), ['python']),
   language('Rust', ['rs'], async () => (await import('@codemirror/lang-rust')).rust(), ['rust']),
-  language('Shell', ['sh', 'bash', 'zsh'],
-    async () => await legacy(import('@codemirror/legacy-modes/mode/shell').then(mode => mode.shell)), ['shell', 'console']),
+  language(
+    'Shell',
+    ['sh', 'bash', 'zsh'],
+    async () => await legacy(import('@codemirror/legacy-modes/mode/shell').then(mode => mode.shell)),
+    ['shell', 'console'],
+  ),
   language('SQL', ['sql'], async () => (await import('@codemirror/lang-sql')).sql()),
-  language('TOML', ['toml'],
-    async () => await legacy(import('@codemirror/legacy-modes/mode/toml').then(mode => mode.toml))),
-  language('TypeScript', ['ts', 'tsx', 'mts', 'cts'],
-    async () => (await import('@codemirror/lang-javascript')).javascript({ jsx: true, typescript: true }), ['typescript']),
+  language('TOML', ['toml'], async () => await legacy(import('@codemirror/legacy-modes/mode/toml').then(mode => mode.toml))),
+  language(
+    'TypeScript',
+    ['ts', 'tsx', 'mts', 'cts'],
+    async () => (await import('@codemirror/lang-javascript')).javascript({ jsx: true, typescript: true }),
+    ['typescript'],
+  ),
   language('XML', ['xml', 'svg'], async () => (await import('@codemirror/lang-xml')).xml()),
-  language('YAML', ['yaml', 'yml'], async () => (await import('@codemirror/lang-yaml')).yaml())
+  language('YAML', ['yaml', 'yml'], async () => (await import('@codemirror/lang-yaml')).yaml()),
 ]
 
 /** The form of a text: prose with headings and a preview, plain text, or source code. */
 export type Form = 'markdown' | 'plain' | LanguageDescription
 
 /** Returns the form of a text with this title. Without an ending, people write Markdown. */
-export function formOf (title: string): Form {
+export function formOf(title: string): Form {
   const ending = /\.(\w+)$/.exec(title.trim())?.[1]?.toLowerCase()
   if (ending === 'txt' || ending === 'log') return 'plain'
   return (ending !== undefined && LANGUAGES.find(known => known.extensions.includes(ending))) || 'markdown'

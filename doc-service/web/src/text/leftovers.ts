@@ -2,10 +2,10 @@
 // wait until somebody opens the document again.
 
 import { access } from '../access'
-import { session, type Status } from '../session'
+import { type Status, session } from '../session'
 import { HAS_EDITS, keep } from '../storage'
+import { TextConnection } from './connection'
 import { documentsWithLeftovers } from './journal'
-import { Link } from './link'
 
 /** Most documents in one go. The next visit delivers the rest. */
 const DOCUMENTS_MAX = 20
@@ -14,7 +14,7 @@ const DOCUMENTS_MAX = 20
 const DELIVER_MS_MAX = 20_000
 
 /** Delivers the edits of all documents, one after the other. */
-export async function deliverLeftovers (): Promise<void> {
+export async function deliverLeftovers(): Promise<void> {
   for (const document of (await documentsWithLeftovers()).slice(0, DOCUMENTS_MAX)) {
     try {
       await deliver(document)
@@ -25,7 +25,7 @@ export async function deliverLeftovers (): Promise<void> {
   if ((await documentsWithLeftovers()).length === 0) keep(HAS_EDITS, null)
 }
 
-async function deliver (document: string): Promise<void> {
+async function deliver(document: string): Promise<void> {
   const rights = await access(document)
   if (rights.role === 'read') return
   await new Promise<void>(resolve => {
@@ -33,14 +33,16 @@ async function deliver (document: string): Promise<void> {
     const report = (change: Partial<Status>): void => {
       if (change.connection === 'ended' || change.unsaved === 0) finish()
     }
-    const link = new Link(document, session(document, rights, report))
+    const connection = new TextConnection(document, session(document, rights, report))
     // Nobody is looking at the document.
-    link.provider.awareness.setLocalState(null)
-    void link.brought.then(() => { if (link.unsaved === 0) finish() })
-    function finish (): void {
+    connection.provider.awareness.setLocalState(null)
+    void connection.brought.then(() => {
+      if (connection.unsaved === 0) finish()
+    })
+    function finish(): void {
       clearTimeout(end)
-      // A report may come before `link` is there.
-      queueMicrotask(() => link.close())
+      // A report may come before `connection` is there.
+      queueMicrotask(() => connection.close())
       resolve()
     }
   })

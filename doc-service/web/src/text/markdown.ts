@@ -6,17 +6,19 @@ import { Language, LanguageDescription, LanguageSupport, ParseContext } from '@c
 import { Prec } from '@codemirror/state'
 import { keymap } from '@codemirror/view'
 import type { Parser } from '@lezer/common'
-import { parseCode, type MarkdownParser } from '@lezer/markdown'
+import { type MarkdownParser, parseCode } from '@lezer/markdown'
 import { LANGUAGES } from './languages'
 
 /** Returns the parser for a block of code. Its language is loaded when the first block needs it. */
-function codeParser (info: string): Parser | null {
+function codeParser(info: string): Parser | null {
   const found = LanguageDescription.matchLanguageName(LANGUAGES, info.trim().split(/\s/)[0]!)
-  return found === null ? null : found.support?.language.parser ?? ParseContext.getSkippingParser(found.load())
+  return found === null ? null : (found.support?.language.parser ?? ParseContext.getSkippingParser(found.load()))
 }
 
 const parser = (markdownLanguage.parser as MarkdownParser).configure(parseCode({ codeParser }))
 
 /** Everything that a Markdown text needs. */
-export const markdown = new LanguageSupport(
-  new Language(markdownLanguage.data, parser, [], 'markdown'), [pasteURLAsLink, Prec.high(keymap.of(markdownKeymap))])
+export const markdown = new LanguageSupport(new Language(markdownLanguage.data, parser, [], 'markdown'), [
+  pasteURLAsLink,
+  Prec.high(keymap.of(markdownKeymap)),
+])

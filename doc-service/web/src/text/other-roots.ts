@@ -3,7 +3,7 @@
 
 import * as Y from 'yjs'
 import { inPath } from '../address'
-import { WAIT_MS, request } from '../api'
+import { request, WAIT_MS } from '../api'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h, say } from '../ui/dom'
@@ -24,16 +24,24 @@ const NAMES_MAX = 3
 const LOOK_AFTER_MS = 2000
 
 /** Shows the banner above `root` while the text has other roots. Returns how to end that. */
-export function watchOtherRoots (root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
+export function watchOtherRoots(root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
   const path = `/roots/${inPath(id)}`
   let data = ''
   const run = async (): Promise<void> => await request('DELETE', path, { document: id, wait: WAIT_MS.work })
   const ask = (): void => {
-    openDialog(words.otherRoots.question, [h('p', {}, words.otherRoots.hint(data))], { label: words.otherRoots.remove, isDangerous: true, run })
+    openDialog(words.otherRoots.question, [h('p', {}, words.otherRoots.hint(data))], {
+      label: words.otherRoots.remove,
+      isDangerous: true,
+      run,
+    })
   }
   const text = h('span', { role: 'status' })
-  const banner = h('div', { class: 'banner other-roots', hidden: true }, text,
-    session.role === 'admin' && h('button', { type: 'button', onclick: ask }, `${words.otherRoots.remove}…`))
+  const banner = h(
+    'div',
+    { class: 'banner other-roots', hidden: true },
+    text,
+    session.role === 'admin' && h('button', { type: 'button', onclick: ask }, `${words.otherRoots.remove}…`),
+  )
   root.before(banner)
 
   const show = (list: OtherRoots | null): void => {
@@ -46,7 +54,12 @@ export function watchOtherRoots (root: HTMLElement, id: string, session: Session
   let known = 0
   let timer: ReturnType<typeof setTimeout> | undefined
   let isClosed = false
-  const soon = (): void => { if (!isClosed) timer ??= setTimeout(() => { void look() }, LOOK_AFTER_MS) }
+  const soon = (): void => {
+    if (!isClosed)
+      timer ??= setTimeout(() => {
+        void look()
+      }, LOOK_AFTER_MS)
+  }
   const look = async (): Promise<void> => {
     const now = fingerprint(doc)
     const asks = now !== known
@@ -61,7 +74,9 @@ export function watchOtherRoots (root: HTMLElement, id: string, session: Session
     if (asks) soon()
   }
   doc.on('update', soon)
-  timer = setTimeout(() => { void look() })
+  timer = setTimeout(() => {
+    void look()
+  })
   return () => {
     isClosed = true
     clearTimeout(timer)
@@ -71,14 +86,14 @@ export function watchOtherRoots (root: HTMLElement, id: string, session: Session
 }
 
 /** Returns a number that changes with everything but the letters of a text. It is 0 if there is nothing to ask. */
-function fingerprint (doc: Y.Doc): number {
+function fingerprint(doc: Y.Doc): number {
   const content = doc.share.get('content')
   if (content?._start == null) return 0
   let sum = 0
   const types = [...doc.share.values()]
   const add = (item: Y.Item): void => {
     if (item.deleted || (item.parent === content && item.content instanceof Y.ContentString)) return
-    sum += item.id.client % 65_521 + item.id.clock + item.length
+    sum += (item.id.client % 65_521) + item.id.clock + item.length
     if (item.content instanceof Y.ContentType) types.push(item.content.type)
   }
   for (const type of types) {
@@ -88,7 +103,7 @@ function fingerprint (doc: Y.Doc): number {
   return sum
 }
 
-function size (bytes: number): string {
+function size(bytes: number): string {
   if (bytes < 1e3) return `${bytes} bytes`
   return bytes < 1e6 ? `${Math.round(bytes / 1e3)} kB` : `${Math.round(bytes / 1e6)} MB`
 }

@@ -3,7 +3,7 @@
 import { openSearchPanel } from '@codemirror/search'
 import type { Command } from '@codemirror/view'
 import { h, isMac, setAttribute } from '../ui/dom'
-import { icon, type IconName } from '../ui/icons'
+import { type IconName, icon } from '../ui/icons'
 import { words } from '../words'
 import type { Editor } from './editor'
 import * as formats from './formats'
@@ -13,12 +13,16 @@ import { Preview } from './preview'
 /** The panes that are visible. */
 type Mode = 'write' | 'both' | 'read'
 
-const MODES: Array<[Mode, IconName]> = [['write', 'write'], ['both', 'both'], ['read', 'read']]
+const MODES: Array<[Mode, IconName]> = [
+  ['write', 'write'],
+  ['both', 'both'],
+  ['read', 'read'],
+]
 
 const STORE = 'rustidocs.mode'
 
 /** Returns a shortcut as people know it, such as `Ctrl+B`. */
-const shortcut = (key: string): string => isMac ? `⌘${key}` : `${words.ctrl}+${key}`
+const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${words.ctrl}+${key}`)
 
 /** Tools, panes, and what they do together. */
 export class Panes {
@@ -31,39 +35,78 @@ export class Panes {
   private mode: Mode = 'write'
   private form: Form = 'plain'
 
-  constructor (root: HTMLElement, private readonly editor: Editor, canWrite: boolean) {
+  constructor(
+    root: HTMLElement,
+    private readonly editor: Editor,
+    canWrite: boolean,
+  ) {
     const { view, undoManager } = editor
     this.preview = new Preview(canWrite ? position => this.tick(position) : undefined)
-    const tool = (name: IconName, label: string, run: Command, key?: string): HTMLButtonElement => h('button', {
-      type: 'button',
-      class: 'tool',
-      'aria-label': label,
-      title: key === undefined ? label : `${label} (${shortcut(key)})`,
-      // The text keeps the focus, and a phone its keyboard.
-      onmousedown: event => event.preventDefault(),
-      onclick: () => { run(view) }
-    }, icon(name))
-    this.formatTools = h('div', { class: 'tools', role: 'group', 'aria-label': words.formats },
+    const tool = (name: IconName, label: string, run: Command, key?: string): HTMLButtonElement =>
+      h(
+        'button',
+        {
+          type: 'button',
+          class: 'tool',
+          'aria-label': label,
+          title: key === undefined ? label : `${label} (${shortcut(key)})`,
+          // The text keeps the focus, and a phone its keyboard.
+          onmousedown: event => event.preventDefault(),
+          onclick: () => {
+            run(view)
+          },
+        },
+        icon(name),
+      )
+    this.formatTools = h(
+      'div',
+      { class: 'tools', role: 'group', 'aria-label': words.formats },
       tool('heading', words.heading, formats.heading),
       tool('bold', words.bold, formats.around('**'), 'B'),
       tool('italic', words.italic, formats.around('*'), 'I'),
       tool('list', words.list, formats.before('- ')),
-      tool('numbers', words.numberedList, formats.before(line => `${line + 1}. `)),
+      tool(
+        'numbers',
+        words.numberedList,
+        formats.before(line => `${line + 1}. `),
+      ),
       tool('task', words.taskList, formats.before('- [ ] ')),
       tool('quote', words.quote, formats.before('> ')),
       tool('code', words.code, formats.code),
-      tool('link', words.link, formats.link, 'K'))
-    this.modes = new Map(MODES.map(([mode, name]) => [mode, h('button', {
-      type: 'button', class: `mode mode-${mode}`, title: words.modes[mode], onclick: () => this.show(mode, true)
-    }, icon(name), h('span', {}, words.modes[mode]))]))
+      tool('link', words.link, formats.link, 'K'),
+    )
+    this.modes = new Map(
+      MODES.map(([mode, name]) => [
+        mode,
+        h(
+          'button',
+          { type: 'button', class: `mode mode-${mode}`, title: words.modes[mode], onclick: () => this.show(mode, true) },
+          icon(name),
+          h('span', {}, words.modes[mode]),
+        ),
+      ]),
+    )
     this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': words.view }, ...this.modes.values())
-    const editing = canWrite && h('div', { class: 'tools', role: 'group', 'aria-label': words.changes },
-      tool('undo', words.undo, () => undoManager.undo() !== null, 'Z'),
-      tool('redo', words.redo, () => undoManager.redo() !== null, isMac ? '⇧Z' : 'Y'))
-    this.tools = h('div', { class: 'toolbar', role: 'toolbar', 'aria-label': words.tools, onkeydown: event => this.walk(event) },
-      h('div', { class: 'tool-row' }, editing, canWrite && this.formatTools,
-        h('div', { class: 'tools' }, tool('search', words.find, openSearchPanel, 'F'))),
-      this.modeGroup)
+    const editing =
+      canWrite &&
+      h(
+        'div',
+        { class: 'tools', role: 'group', 'aria-label': words.changes },
+        tool('undo', words.undo, () => undoManager.undo() !== null, 'Z'),
+        tool('redo', words.redo, () => undoManager.redo() !== null, isMac ? '⇧Z' : 'Y'),
+      )
+    this.tools = h(
+      'div',
+      { class: 'toolbar', role: 'toolbar', 'aria-label': words.tools, onkeydown: event => this.walk(event) },
+      h(
+        'div',
+        { class: 'tool-row' },
+        editing,
+        canWrite && this.formatTools,
+        h('div', { class: 'tools' }, tool('search', words.find, openSearchPanel, 'F')),
+      ),
+      this.modeGroup,
+    )
     this.element = h('div', { class: 'panes' }, h('div', { class: 'writing' }, view.dom), this.preview.element)
     view.scrollDOM.addEventListener('scroll', () => this.follow(), { passive: true })
     root.append(this.tools, this.element)
@@ -75,11 +118,11 @@ export class Panes {
   }
 
   /** Shows the text of the preview anew, if it is visible. */
-  update (): void {
+  update(): void {
     if (this.element.dataset.mode !== 'write') this.draw()
   }
 
-  private draw (): void {
+  private draw(): void {
     this.preview.show(this.editor.view.state.doc.toString())
   }
 
@@ -89,7 +132,7 @@ export class Panes {
   }
 
   /** Only Markdown has formats and a preview. */
-  setForm (form: Form): void {
+  setForm(form: Form): void {
     this.form = form
     this.element.dataset.form = form === 'markdown' ? form : 'other'
     setAttribute(this.formatTools, 'hidden', form !== 'markdown')
@@ -97,13 +140,13 @@ export class Panes {
     this.show(this.mode, false)
   }
 
-  close (): void {
+  close(): void {
     removeEventListener('beforeprint', this.printed)
     this.tools.remove()
     this.element.remove()
   }
 
-  private show (mode: Mode, isChosen: boolean): void {
+  private show(mode: Mode, isChosen: boolean): void {
     this.mode = mode
     this.element.dataset.mode = this.form === 'markdown' ? mode : 'write'
     this.modes.forEach((button, name) => button.setAttribute('aria-pressed', String(name === mode)))
@@ -117,7 +160,7 @@ export class Panes {
   }
 
   /** Marks a task as done, or as not done. */
-  private tick (position: number): void {
+  private tick(position: number): void {
     const { view } = this.editor
     const [from, to] = [position + 1, position + 2]
     const mark = /^\[([ xX])\]$/.exec(view.state.sliceDoc(position, position + 3))?.[1]
@@ -127,14 +170,14 @@ export class Panes {
   }
 
   /** Scrolls the preview to what the editor shows. */
-  private follow (): void {
+  private follow(): void {
     if (this.element.dataset.mode !== 'both') return
     const { view } = this.editor
     this.preview.reveal(view.lineBlockAtHeight(view.scrollDOM.scrollTop).from)
   }
 
   /** Arrow keys go from tool to tool, and Tab leaves them. */
-  private walk (event: KeyboardEvent): void {
+  private walk(event: KeyboardEvent): void {
     const buttons = this.buttons()
     const at = buttons.indexOf(document.activeElement as HTMLButtonElement)
     const next = { ArrowRight: at + 1, ArrowLeft: at - 1, Home: 0, End: buttons.length - 1 }[event.key]
@@ -145,15 +188,17 @@ export class Panes {
     buttons[index]!.focus()
   }
 
-  private walkFrom (index: number): void {
-    this.buttons().forEach((button, at) => { button.tabIndex = at === index ? 0 : -1 })
+  private walkFrom(index: number): void {
+    this.buttons().forEach((button, at) => {
+      button.tabIndex = at === index ? 0 : -1
+    })
   }
 
   private readonly buttons = (): HTMLButtonElement[] =>
     [...this.tools.querySelectorAll('button')].filter(button => button.closest('[hidden]') === null)
 }
 
-function keptMode (): Mode {
+function keptMode(): Mode {
   try {
     const kept = localStorage.getItem(STORE)
     return MODES.find(([mode]) => mode === kept)?.[0] ?? 'write'

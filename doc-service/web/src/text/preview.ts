@@ -15,32 +15,60 @@ const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
 
 /** Simple elements and their tags. */
 const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
-  ATXHeading1: 'h1', ATXHeading2: 'h2', ATXHeading3: 'h3', ATXHeading4: 'h4', ATXHeading5: 'h5', ATXHeading6: 'h6',
-  SetextHeading1: 'h1', SetextHeading2: 'h2', Paragraph: 'p', Blockquote: 'blockquote', BulletList: 'ul',
-  ListItem: 'li', Emphasis: 'em', StrongEmphasis: 'strong', Strikethrough: 'del', Subscript: 'sub',
-  Superscript: 'sup', HorizontalRule: 'hr', HardBreak: 'br'
+  ATXHeading1: 'h1',
+  ATXHeading2: 'h2',
+  ATXHeading3: 'h3',
+  ATXHeading4: 'h4',
+  ATXHeading5: 'h5',
+  ATXHeading6: 'h6',
+  SetextHeading1: 'h1',
+  SetextHeading2: 'h2',
+  Paragraph: 'p',
+  Blockquote: 'blockquote',
+  BulletList: 'ul',
+  ListItem: 'li',
+  Emphasis: 'em',
+  StrongEmphasis: 'strong',
+  Strikethrough: 'del',
+  Subscript: 'sub',
+  Superscript: 'sup',
+  HorizontalRule: 'hr',
+  HardBreak: 'br',
 }
 
 /** Marks, which the reader does not see. */
 const HIDDEN = new Set([
-  'HeaderMark', 'QuoteMark', 'ListMark', 'EmphasisMark', 'StrikethroughMark', 'SubscriptMark', 'SuperscriptMark',
-  'CodeMark', 'LinkMark', 'LinkReference', 'TableDelimiter', 'CodeInfo'
+  'HeaderMark',
+  'QuoteMark',
+  'ListMark',
+  'EmphasisMark',
+  'StrikethroughMark',
+  'SubscriptMark',
+  'SuperscriptMark',
+  'CodeMark',
+  'LinkMark',
+  'LinkReference',
+  'TableDelimiter',
+  'CodeInfo',
 ])
 
 /** A preview that keeps the blocks that did not change. */
 export class Preview {
   readonly element = h('article', {
-    class: 'preview', tabindex: 0, 'aria-label': words.preview, onclick: event => this.followInside(event),
-    onchange: event => this.ticked(event.target as HTMLInputElement)
+    class: 'preview',
+    tabindex: 0,
+    'aria-label': words.preview,
+    onclick: event => this.followInside(event),
+    onchange: event => this.ticked(event.target as HTMLInputElement),
   })
 
   private blocks = new Map<string, HTMLElement[]>()
 
   /** `tick` changes the task at this position in the source. Without it, tasks can only be read. */
-  constructor (private readonly tick?: (position: number) => void) {}
+  constructor(private readonly tick?: (position: number) => void) {}
 
   /** Shows this text. */
-  show (source: string): void {
+  show(source: string): void {
     const tree = markdownLanguage.parser.parse(source)
     const render = new Renderer(source, linksIn(tree, source), this.tick !== undefined)
     const known = this.blocks
@@ -52,7 +80,7 @@ export class Preview {
       const element = (text.includes('[') ? undefined : known.get(text)?.pop()) ?? render.block(node)
       if (element === null) continue
       element.dataset.from = String(node.from)
-      this.blocks.set(text, [...this.blocks.get(text) ?? [], element])
+      this.blocks.set(text, [...(this.blocks.get(text) ?? []), element])
       shown.push(element)
     }
     if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, words.nothingToRead))
@@ -62,13 +90,13 @@ export class Preview {
   }
 
   /** Scrolls to the block at this position in the source. */
-  reveal (position: number): void {
+  reveal(position: number): void {
     const blocks = [...this.element.children] as HTMLElement[]
     const block = blocks.findLast(block => Number(block.dataset.from) <= position)
     this.element.scrollTop = block === undefined || block === blocks[0] ? 0 : block.offsetTop - this.element.offsetTop - 16
   }
 
-  private ticked (box: HTMLInputElement): void {
+  private ticked(box: HTMLInputElement): void {
     const { from } = box.closest<HTMLElement>('[data-from]')!.dataset
     const { at } = box.dataset
     // The text decides what the box shows.
@@ -78,7 +106,7 @@ export class Preview {
   }
 
   /** Scrolls to the heading that a link such as `#first-steps` names. No tab opens, and the address stays. */
-  private followInside (event: MouseEvent): void {
+  private followInside(event: MouseEvent): void {
     const address = (event.target as Element).closest('a')?.getAttribute('href') ?? ''
     if (!address.startsWith('#')) return
     event.preventDefault()
@@ -88,7 +116,7 @@ export class Preview {
   }
 
   /** Returns the headings by their names in links. Of two equal names, the second one ends with `-1`. */
-  private headings (): Map<string, Element> {
+  private headings(): Map<string, Element> {
     const found = new Map<string, Element>()
     for (const heading of this.element.querySelectorAll('h1, h2, h3, h4, h5, h6')) {
       const name = nameOf(heading.textContent ?? '')
@@ -101,39 +129,65 @@ export class Preview {
 }
 
 class Renderer {
-  constructor (private readonly source: string, private readonly links: Map<string, string>, private readonly canTick: boolean) {}
+  constructor(
+    private readonly source: string,
+    private readonly links: Map<string, string>,
+    private readonly canTick: boolean,
+  ) {}
 
   /** Returns the element of a block, or `null` if it is not shown. */
-  block (node: SyntaxNode): HTMLElement | null {
+  block(node: SyntaxNode): HTMLElement | null {
     const made = this.node(node)
     return made instanceof HTMLElement ? made : null
   }
 
-  private node (node: SyntaxNode): Node | null {
+  private node(node: SyntaxNode): Node | null {
     const { name } = node
     if (HIDDEN.has(name)) return null
     const tag = TAGS[name]
     if (tag === 'hr' || tag === 'br') return h(tag)
     if (tag !== undefined) return this.inside(h(tag), node)
     switch (name) {
-      case 'OrderedList': return this.inside(h('ol', { start: parseInt(this.text(node)) || 1 }), node)
-      case 'Task': return this.task(node)
-      case 'Table': return this.table(node)
-      case 'TableCell': return this.inside(h(node.parent?.name === 'TableHeader' ? 'th' : 'td'), node)
-      case 'FencedCode': case 'CodeBlock': return this.code(node)
-      case 'InlineCode': return h('code', {}, this.text(node).replace(/^`+|`+$/g, '').trim())
-      case 'Link': case 'Autolink': case 'URL': return this.link(node)
-      case 'Image': return this.image(node)
-      case 'Escape': return document.createTextNode(this.text(node).slice(1))
-      case 'Entity': return document.createTextNode(character(this.text(node)))
-      case 'HTMLBlock': case 'CommentBlock': case 'ProcessingInstructionBlock':
+      case 'OrderedList':
+        return this.inside(h('ol', { start: parseInt(this.text(node), 10) || 1 }), node)
+      case 'Task':
+        return this.task(node)
+      case 'Table':
+        return this.table(node)
+      case 'TableCell':
+        return this.inside(h(node.parent?.name === 'TableHeader' ? 'th' : 'td'), node)
+      case 'FencedCode':
+      case 'CodeBlock':
+        return this.code(node)
+      case 'InlineCode':
+        return h(
+          'code',
+          {},
+          this.text(node)
+            .replace(/^`+|`+$/g, '')
+            .trim(),
+        )
+      case 'Link':
+      case 'Autolink':
+      case 'URL':
+        return this.link(node)
+      case 'Image':
+        return this.image(node)
+      case 'Escape':
+        return document.createTextNode(this.text(node).slice(1))
+      case 'Entity':
+        return document.createTextNode(character(this.text(node)))
+      case 'HTMLBlock':
+      case 'CommentBlock':
+      case 'ProcessingInstructionBlock':
         return h('pre', { class: 'html' }, this.text(node))
-      default: return document.createTextNode(this.text(node))
+      default:
+        return document.createTextNode(this.text(node))
     }
   }
 
   /** Fills an element with the children of a node and the text between them. */
-  private inside<E extends HTMLElement> (element: E, node: SyntaxNode, from = node.from, to = node.to): E {
+  private inside<E extends HTMLElement>(element: E, node: SyntaxNode, from = node.from, to = node.to): E {
     let at = from
     for (let child = node.firstChild; child !== null; child = child.nextSibling) {
       if (child.to <= from || child.from >= to) continue
@@ -147,7 +201,7 @@ class Renderer {
     return element
   }
 
-  private task (node: SyntaxNode): HTMLElement {
+  private task(node: SyntaxNode): HTMLElement {
     const marker = node.getChild('TaskMarker')
     const isDone = marker !== null && /x/i.test(this.text(marker))
     let block = node
@@ -159,7 +213,7 @@ class Renderer {
     return h('label', { class: 'task' }, box, label)
   }
 
-  private table (node: SyntaxNode): HTMLElement {
+  private table(node: SyntaxNode): HTMLElement {
     const rows = [...node.getChildren('TableHeader'), ...node.getChildren('TableRow')].map(row => {
       const line = h('tr')
       for (const cell of row.getChildren('TableCell')) line.append(this.node(cell)!)
@@ -168,22 +222,29 @@ class Renderer {
     return h('div', { class: 'table' }, h('table', {}, h('thead', {}, rows[0]), h('tbody', {}, ...rows.slice(1))))
   }
 
-  private code (node: SyntaxNode): HTMLElement {
-    const text = node.getChildren('CodeText').map(part => this.text(part)).join('')
+  private code(node: SyntaxNode): HTMLElement {
+    const text = node
+      .getChildren('CodeText')
+      .map(part => this.text(part))
+      .join('')
     const info = node.getChild('CodeInfo')
     const block = h('code', {}, text)
     const name = info === null ? '' : this.text(info).toLowerCase()
     const language = LANGUAGES.find(known => known.alias.includes(name))
-    void language?.load().then(({ language }) => {
-      const colored = document.createDocumentFragment()
-      const put = (text: string, classes: string): void => colored.append(classes === '' ? text : h('span', { class: classes }, text))
-      highlightCode(text, language.parser.parse(text), classHighlighter, put, () => colored.append('\n'))
-      block.replaceChildren(colored)
-    }).catch(() => {})
+    void language
+      ?.load()
+      .then(({ language }) => {
+        const colored = document.createDocumentFragment()
+        const put = (text: string, classes: string): void =>
+          colored.append(classes === '' ? text : h('span', { class: classes }, text))
+        highlightCode(text, language.parser.parse(text), classHighlighter, put, () => colored.append('\n'))
+        block.replaceChildren(colored)
+      })
+      .catch(() => {})
     return h('pre', { tabindex: 0 }, block)
   }
 
-  private link (node: SyntaxNode): Node {
+  private link(node: SyntaxNode): Node {
     const url = node.name === 'URL' ? node : node.getChild('URL')
     const marks = node.getChildren('LinkMark')
     const label = node.getChild('LinkLabel')
@@ -191,17 +252,23 @@ class Renderer {
     const isLabelled = node.name === 'Link' && open !== undefined && close !== undefined
     const name = label === null ? (isLabelled ? this.source.slice(open.to, close.from) : '') : this.text(label).slice(1, -1)
     const address = url === null ? this.links.get(name.toLowerCase()) : this.text(url).replace(/^<|>$/g, '')
-    const shown = isLabelled ? [open.to, close.from] as const : [url?.from ?? node.from, url?.to ?? node.to] as const
+    const shown = isLabelled ? ([open.to, close.from] as const) : ([url?.from ?? node.from, url?.to ?? node.to] as const)
     if (address === undefined) return document.createTextNode(this.text(node))
-    const target = /^[^\s@:/]+@[^\s@/]+$/.test(address) ? `mailto:${address}` : address.startsWith('www.') ? `https://${address}` : address
+    const target = /^[^\s@:/]+@[^\s@/]+$/.test(address)
+      ? `mailto:${address}`
+      : address.startsWith('www.')
+        ? `https://${address}`
+        : address
     const tab = target.startsWith('#') ? {} : { target: '_blank', rel: 'noopener noreferrer' }
     // A link inside a link is text.
     const element = LINKS.test(target) ? h('a', { href: target, ...tab }) : h('span')
-    return isLabelled ? this.inside(element, node, ...shown) : (element.append(this.source.slice(...shown)), element)
+    if (isLabelled) return this.inside(element, node, ...shown)
+    element.append(this.source.slice(...shown))
+    return element
   }
 
   /** A picture would be loaded from another address. A link to it stands in its place. */
-  private image (node: SyntaxNode): HTMLElement {
+  private image(node: SyntaxNode): HTMLElement {
     const [open, close] = node.getChildren('LinkMark')
     const url = node.getChild('URL')
     const name = (open !== undefined && close !== undefined ? this.source.slice(open.to, close.from) : '') || words.picture
@@ -214,18 +281,22 @@ class Renderer {
 }
 
 /** Returns the name of a heading in links, as GitHub makes it: `First steps!` is `first-steps`. */
-function nameOf (heading: string): string {
+function nameOf(heading: string): string {
   let text = heading
   try {
     text = decodeURIComponent(heading)
   } catch {
     // A heading may have a percent sign.
   }
-  return text.trim().toLowerCase().replace(/[^\p{L}\p{M}\p{N}\s_-]/gu, '').replace(/\s/g, '-')
+  return text
+    .trim()
+    .toLowerCase()
+    .replace(/[^\p{L}\p{M}\p{N}\s_-]/gu, '')
+    .replace(/\s/g, '-')
 }
 
 /** Returns the addresses that stand apart from their links, by their names. */
-function linksIn (tree: Tree, source: string): Map<string, string> {
+function linksIn(tree: Tree, source: string): Map<string, string> {
   const links = new Map<string, string>()
   for (const node of tree.topNode.getChildren('LinkReference')) {
     const [label, url] = [node.getChild('LinkLabel'), node.getChild('URL')]
@@ -237,14 +308,30 @@ function linksIn (tree: Tree, source: string): Map<string, string> {
 }
 
 const NAMED: Record<string, string> = {
-  amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", nbsp: '\u{a0}', copy: '©', reg: '®', hellip: '…', mdash: '—',
-  ndash: '–', euro: '€', rarr: '→', larr: '←', times: '×', middot: '·', bull: '•', deg: '°'
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
+  nbsp: '\u{a0}',
+  copy: '©',
+  reg: '®',
+  hellip: '…',
+  mdash: '—',
+  ndash: '–',
+  euro: '€',
+  rarr: '→',
+  larr: '←',
+  times: '×',
+  middot: '·',
+  bull: '•',
+  deg: '°',
 }
 
 /** Returns the character of an entity such as `&amp;` or `&#8364;`. An unknown one stays as it is. */
-function character (entity: string): string {
+function character(entity: string): string {
   const name = entity.slice(1, -1)
   if (!name.startsWith('#')) return NAMED[name] ?? entity
-  const code = /^#x/i.test(name) ? parseInt(name.slice(2), 16) : parseInt(name.slice(1))
+  const code = /^#x/i.test(name) ? parseInt(name.slice(2), 16) : parseInt(name.slice(1), 10)
   return code > 0 && code <= 0x10ffff ? String.fromCodePoint(code) : entity
 }

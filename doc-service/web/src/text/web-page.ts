@@ -10,7 +10,7 @@ blockquote { margin-left: 0; padding-left: 1rem; border-left: 3px solid #ccc }
 table { border-collapse: collapse } th, td { padding: .3rem .8rem; border: 1px solid #ccc; text-align: left }`
 
 /** Returns the HTML of the page. */
-export function webPage (title: string, source: string): string {
+export function webPage(title: string, source: string): string {
   const preview = new Preview()
   preview.show(source)
   for (const element of preview.element.querySelectorAll('[data-from], [data-at], [tabindex]')) {

@@ -1,7 +1,7 @@
 // Dialogs. The browser keeps the focus inside them, and Escape closes them.
 
 import { words } from '../words'
-import { fill, h, say, type Child } from './dom'
+import { type Child, fill, h, say } from './dom'
 import { icon } from './icons'
 
 /** The button that does what the dialog is for. */
@@ -14,7 +14,7 @@ interface Action {
 }
 
 /** Opens a dialog. Without an action, it has only a button to close it. Returns the dialog. */
-export function openDialog (title: string, content: Child[], action?: Action): HTMLDialogElement {
+export function openDialog(title: string, content: Child[], action?: Action): HTMLDialogElement {
   const heading = h('h2', { id: 'dialog-title' }, title)
   const error = h('p', { class: 'error', role: 'alert', hidden: true })
   const close = (): void => dialog.close()
@@ -34,22 +34,41 @@ export function openDialog (title: string, content: Child[], action?: Action): H
     }
     main.disabled = false
   }
-  const form = h('form', { onsubmit: event => { event.preventDefault(); void run() } },
-    h('header', {}, heading,
-      h('button', { type: 'button', class: 'plain', 'aria-label': words.close, onclick: close }, icon('close'))),
-    ...content, error,
-    main && h('footer', {}, h('button', { type: 'button', onclick: close, autofocus: isDangerous }, words.cancel), main))
+  const form = h(
+    'form',
+    {
+      onsubmit: event => {
+        event.preventDefault()
+        void run()
+      },
+    },
+    h(
+      'header',
+      {},
+      heading,
+      h('button', { type: 'button', class: 'plain', 'aria-label': words.close, onclick: close }, icon('close')),
+    ),
+    ...content,
+    error,
+    main && h('footer', {}, h('button', { type: 'button', onclick: close, autofocus: isDangerous }, words.cancel), main),
+  )
   const dialog = h('dialog', { 'aria-labelledby': 'dialog-title', onclose: () => dialog.remove() }, form)
   // A click beside the dialog closes it.
-  dialog.addEventListener('pointerdown', event => { if (event.target === dialog) close() })
+  dialog.addEventListener('pointerdown', event => {
+    if (event.target === dialog) close()
+  })
   document.body.append(dialog)
   dialog.showModal()
   return dialog
 }
 
 /** Asks for a text of one line. `done` gets it without spaces around it. */
-export function askForText (
-  title: string, label: string, value: string, action: string, done: (text: string) => Promise<void>
+export function askForText(
+  title: string,
+  label: string,
+  value: string,
+  action: string,
+  done: (text: string) => Promise<void>,
 ): void {
   const input = h('input', { type: 'text', value, maxlength: 250, required: true, autocomplete: 'off', autofocus: true })
   const run = async (): Promise<void> => await done(input.value.trim())
@@ -58,7 +77,7 @@ export function askForText (
 }
 
 /** A field with an address, and a button that copies it. */
-export function copyField (label: string, address: string): HTMLElement {
+export function copyField(label: string, address: string): HTMLElement {
   const input = h('input', { type: 'text', readonly: true, value: address, 'aria-label': label, onfocus: () => input.select() })
   const copied = h('span', { role: 'status', class: 'unseen' })
   const copy = (): void => {

@@ -9,8 +9,10 @@ type Handlers = { [K in keyof HTMLElementEventMap as `on${K}`]?: (event: HTMLEle
 export type Props = Handlers & { [attribute: string]: unknown }
 
 /** Makes an element. */
-export function h<K extends keyof HTMLElementTagNameMap> (
-  tag: K, props: Props = {}, ...children: Child[]
+export function h<K extends keyof HTMLElementTagNameMap>(
+  tag: K,
+  props: Props = {},
+  ...children: Child[]
 ): HTMLElementTagNameMap[K] {
   const element = document.createElement(tag)
   for (const [name, value] of Object.entries(props)) {
@@ -25,18 +27,18 @@ export function h<K extends keyof HTMLElementTagNameMap> (
 }
 
 /** Sets an attribute, or removes it. */
-export function setAttribute (element: Element, name: string, value: unknown): void {
+export function setAttribute(element: Element, name: string, value: unknown): void {
   if (value === false || value === null || value === undefined) element.removeAttribute(name)
   else element.setAttribute(name, value === true ? '' : String(value))
 }
 
 /** Replaces the content of an element. */
-export function fill (element: Element, ...children: Child[]): void {
+export function fill(element: Element, ...children: Child[]): void {
   element.replaceChildren(...children.filter((child): child is Node | string => Boolean(child) || child === ''))
 }
 
 /** Sets the text of an element if it is another one, so that a screen reader hears no repetition. */
-export function say (element: Element, words: string): void {
+export function say(element: Element, words: string): void {
   if (element.textContent !== words) element.textContent = words
 }
 

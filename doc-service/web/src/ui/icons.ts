@@ -18,7 +18,8 @@ const PATHS = {
   bold: 'M6.5 4h4.2a2.9 2.9 0 0 1 0 5.8H6.5ZM6.5 9.8h5a3.1 3.1 0 0 1 0 6.2h-5Z',
   italic: 'M8.5 4H14M6 16h5.5M11.7 4 8.3 16',
   underline: 'M6 3.5v5.8a4 4 0 0 0 8 0V3.5M5 16.5h10',
-  strike: 'M14 6.2c-.5-1.6-2-2.4-4-2.4-2.2 0-3.9 1-3.9 2.9 0 1.5 1.2 2.4 3.3 3M3.5 10.3h13M6 13.6c.4 1.7 2 2.6 4.1 2.6 2.3 0 4-1.1 4-3 0-1.2-.6-2-1.7-2.6',
+  strike:
+    'M14 6.2c-.5-1.6-2-2.4-4-2.4-2.2 0-3.9 1-3.9 2.9 0 1.5 1.2 2.4 3.3 3M3.5 10.3h13M6 13.6c.4 1.7 2 2.6 4.1 2.6 2.3 0 4-1.1 4-3 0-1.2-.6-2-1.7-2.6',
   letters: 'M5.5 13 10 3l4.5 10M7.2 9.4h5.6',
   bucket: 'M9.5 3 4 8.5 9 13.5l5.5-5.5ZM4.3 8.6h9.6M16 10.5c.8 1.2 1.3 1.9 1.3 2.5a1.3 1.3 0 0 1-2.6 0c0-.6.5-1.3 1.3-2.5Z',
   borders: 'M3.5 3.5h13v13h-13ZM10 3.5v13M3.5 10h13',
@@ -47,7 +48,7 @@ const PATHS = {
   copy: 'M7.5 7.5h9v9h-9ZM12.5 7.5v-4h-9v9h4',
   trash: 'M3.5 5.5h13M8 5.5V3.5h4v2M5 5.5l.8 11h8.4l.8-11M8.3 8.8v4.7M11.7 8.8v4.7',
   print: 'M6 7.5V3.5h8v4M6 14H3.5V7.5h13V14H14M6 11.5h8v5H6Z',
-  download: 'M10 3.5v9M6.5 9.5 10 13l3.5-3.5M4 16.5h12'
+  download: 'M10 3.5v9M6.5 9.5 10 13l3.5-3.5M4 16.5h12',
 }
 
 /** The name of an icon. */
@@ -56,7 +57,7 @@ export type IconName = keyof typeof PATHS
 const SVG = 'http://www.w3.org/2000/svg'
 
 /** Makes an icon. It says nothing to a screen reader: the text or the name beside it does. */
-export function icon (name: IconName): SVGSVGElement {
+export function icon(name: IconName): SVGSVGElement {
   const svg = document.createElementNS(SVG, 'svg')
   svg.setAttribute('viewBox', '0 0 20 20')
   svg.setAttribute('class', `icon icon-${name}`)

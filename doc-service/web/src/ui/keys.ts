@@ -3,7 +3,7 @@
 import { isMac } from './dom'
 
 /** Returns the letter that a key types, or `null` for shortcuts and other keys. */
-export function letterOf (event: KeyboardEvent): string | null {
+export function letterOf(event: KeyboardEvent): string | null {
   const { key, ctrlKey, metaKey, altKey } = event
   // Windows tells AltGr as Ctrl and Alt. On a Mac, Alt types letters.
   const isShortcut = !event.getModifierState('AltGraph') && (ctrlKey || metaKey || (altKey && !isMac))
@@ -11,11 +11,12 @@ export function letterOf (event: KeyboardEvent): string | null {
 }
 
 /** Presses a key again, in the element that has the focus now. */
-export function press (event: KeyboardEvent): void {
+export function press(event: KeyboardEvent): void {
   const { key, code, keyCode, shiftKey, ctrlKey, metaKey, altKey } = event
   const modifierAltGraph = event.getModifierState('AltGraph')
   const target = document.activeElement
-  if (!send(new KeyboardEvent('keydown', { key, code, keyCode, shiftKey, ctrlKey, metaKey, altKey, modifierAltGraph, ...EVENT }))) return
+  if (!send(new KeyboardEvent('keydown', { key, code, keyCode, shiftKey, ctrlKey, metaKey, altKey, modifierAltGraph, ...EVENT })))
+    return
   const letter = letterOf(event)
   if (target instanceof HTMLButtonElement && (key === 'Enter' || key === ' ')) target.click()
   else if (letter !== null) type(letter)
@@ -24,15 +25,18 @@ export function press (event: KeyboardEvent): void {
 }
 
 /** Types a text into the element that has the focus. */
-export function type (text: string): void {
+export function type(text: string): void {
   const isLeft = send(new InputEvent('beforeinput', { inputType: 'insertText', data: text, ...EVENT }))
   if (isLeft && isField(document.activeElement)) command('insertText', text)
 }
 
 /** Pastes into the element that has the focus. `timeStamp` is the time at which the clipboard had these forms. */
-export function paste (forms: Record<string, string>, timeStamp: number): void {
+export function paste(forms: Record<string, string>, timeStamp: number): void {
   const clipboardData = { getData: (form: string) => forms[form] ?? '' }
-  const event = Object.defineProperties(new Event('paste', EVENT), { clipboardData: { value: clipboardData }, timeStamp: { value: timeStamp } })
+  const event = Object.defineProperties(new Event('paste', EVENT), {
+    clipboardData: { value: clipboardData },
+    timeStamp: { value: timeStamp },
+  })
   if (send(event)) type(forms['text/plain'] ?? '')
 }
 
@@ -46,11 +50,11 @@ type Field = HTMLInputElement | HTMLTextAreaElement
 const isField = (element: Element | null): element is Field => element?.matches('textarea, input[type=text]') === true
 
 /** Unlike a new `value`, a command counts as the person's own edit: it has events, and can be undone. */
-function command (name: string | undefined, text?: string): void {
+function command(name: string | undefined, text?: string): void {
   if (name !== undefined) document.execCommand(name, false, text)
 }
 
-function pressInField (field: Field, { key, shiftKey }: KeyboardEvent): void {
+function pressInField(field: Field, { key, shiftKey }: KeyboardEvent): void {
   if (key === 'Enter') return field instanceof HTMLTextAreaElement ? type('\n') : field.form?.requestSubmit()
   command({ Backspace: 'delete', Delete: 'forwardDelete' }[key])
   const [start, end, { value }] = [field.selectionStart ?? 0, field.selectionEnd ?? 0, field]
@@ -60,7 +64,7 @@ function pressInField (field: Field, { key, shiftKey }: KeyboardEvent): void {
     ArrowLeft: collapses ? start : head - ([...value.slice(0, head)].at(-1)?.length ?? 0),
     ArrowRight: collapses ? end : head + ([...value.slice(head)][0]?.length ?? 0),
     Home: 0,
-    End: value.length
+    End: value.length,
   }[key]
   if (to === undefined) return
   const from = shiftKey ? anchor : to

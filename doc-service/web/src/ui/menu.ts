@@ -1,7 +1,7 @@
 // Menus: of a button, or at a place.
 
-import { h, type Child } from './dom'
-import { icon, type IconName } from './icons'
+import { type Child, h } from './dom'
+import { type IconName, icon } from './icons'
 
 /** One entry. */
 export interface MenuItem {
@@ -17,7 +17,7 @@ export interface MenuItem {
 
 /** Joins groups of entries, with a line between each two. */
 export const grouped = (...groups: MenuItem[][]): MenuItem[] =>
-  groups.flatMap(group => group.map((item, at) => at === 0 ? { ...item, startsGroup: true } : item))
+  groups.flatMap(group => group.map((item, at) => (at === 0 ? { ...item, startsGroup: true } : item)))
 
 /** Space between the menu and the edge of the window, pixels. */
 const EDGE = 8
@@ -34,22 +34,33 @@ interface Handlers {
 }
 
 /** Opens a menu below a place, or above it. Returns how to close it. */
-export function openMenu (label: string, items: MenuItem[], place: Place, on: Handlers): () => void {
-  const entries = items.map(item => h('button', {
-    type: 'button',
-    role: 'menuitem',
-    tabindex: -1,
-    class: item.isDangerous === true ? 'dangerous' : false,
-    onclick: () => { close(); on.focus(); item.run() }
-  }, item.icon !== undefined && icon(item.icon), item.label,
-  item.keys !== undefined && h('span', { class: 'keys', 'aria-hidden': 'true' }, item.keys)))
-  const content = entries.flatMap((entry, at) => at > 0 && items[at]?.startsGroup === true ? [h('hr'), entry] : [entry])
+export function openMenu(label: string, items: MenuItem[], place: Place, on: Handlers): () => void {
+  const entries = items.map(item =>
+    h(
+      'button',
+      {
+        type: 'button',
+        role: 'menuitem',
+        tabindex: -1,
+        class: item.isDangerous === true ? 'dangerous' : false,
+        onclick: () => {
+          close()
+          on.focus()
+          item.run()
+        },
+      },
+      item.icon !== undefined && icon(item.icon),
+      item.label,
+      item.keys !== undefined && h('span', { class: 'keys', 'aria-hidden': 'true' }, item.keys),
+    ),
+  )
+  const content = entries.flatMap((entry, at) => (at > 0 && items[at]?.startsGroup === true ? [h('hr'), entry] : [entry]))
   const close = openPanel(label, content, entries, place, on)
   return close
 }
 
 /** Opens a menu with any content. Arrow keys go through its buttons. Returns how to close it. */
-export function openPanel (label: string, content: Child[], entries: HTMLButtonElement[], place: Place, on: Handlers): () => void {
+export function openPanel(label: string, content: Child[], entries: HTMLButtonElement[], place: Place, on: Handlers): () => void {
   const close = (): void => {
     menu.remove()
     cancelAnimationFrame(frame)
@@ -62,12 +73,14 @@ export function openPanel (label: string, content: Child[], entries: HTMLButtonE
     const target = event.target as Node
     if (!menu.contains(target) && on.owns?.(target) !== true) close()
   }
-  const scrolled = (event: Event): void => { if (!menu.contains(event.target as Node)) close() }
+  const scrolled = (event: Event): void => {
+    if (!menu.contains(event.target as Node)) close()
+  }
   const keys = (event: KeyboardEvent): void => {
     const at = entries.indexOf(document.activeElement as HTMLButtonElement)
-    const next = {
-      ArrowDown: at + 1, ArrowRight: at + 1, ArrowUp: at - 1, ArrowLeft: at - 1, Home: 0, End: entries.length - 1
-    }[event.key]
+    const next = { ArrowDown: at + 1, ArrowRight: at + 1, ArrowUp: at - 1, ArrowLeft: at - 1, Home: 0, End: entries.length - 1 }[
+      event.key
+    ]
     if (next !== undefined) {
       event.preventDefault()
       entries[(next + entries.length) % entries.length]?.focus()
@@ -94,7 +107,7 @@ export function openPanel (label: string, content: Child[], entries: HTMLButtonE
 }
 
 /** Makes a button with a menu. `items` is called when it opens. */
-export function menuButton (label: string, items: () => MenuItem[]): HTMLButtonElement {
+export function menuButton(label: string, items: () => MenuItem[]): HTMLButtonElement {
   let close: (() => void) | null = null
   const open = (): void => {
     button.setAttribute('aria-expanded', 'true')
@@ -104,18 +117,30 @@ export function menuButton (label: string, items: () => MenuItem[]): HTMLButtonE
       closed: () => {
         close = null
         button.setAttribute('aria-expanded', 'false')
-      }
+      },
     })
   }
-  const button = h('button', {
-    type: 'button',
-    class: 'plain more',
-    'aria-label': label,
-    title: label,
-    'aria-haspopup': 'menu',
-    'aria-expanded': 'false',
-    onclick: () => { if (close === null) open(); else close() },
-    onkeydown: event => { if (event.key === 'ArrowDown' && close === null) { event.preventDefault(); open() } }
-  }, icon('more'))
+  const button = h(
+    'button',
+    {
+      type: 'button',
+      class: 'plain more',
+      'aria-label': label,
+      title: label,
+      'aria-haspopup': 'menu',
+      'aria-expanded': 'false',
+      onclick: () => {
+        if (close === null) open()
+        else close()
+      },
+      onkeydown: event => {
+        if (event.key === 'ArrowDown' && close === null) {
+          event.preventDefault()
+          open()
+        }
+      },
+    },
+    icon('more'),
+  )
   return button
 }

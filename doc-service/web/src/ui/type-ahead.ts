@@ -15,17 +15,20 @@ const NOT_HELD = /^(Shift|Control|Alt|AltGraph|Meta|CapsLock|F5|F12)$/
 const NOT_HELD_WITH_CONTROL = /^[vl+=0-]$/i
 
 /** Something that the person did, and the letters in it. */
-interface Input { run: () => void, text: string }
+interface Input {
+  run: () => void
+  text: string
+}
 
 const held: Input[] = []
 let holds = 0
 let isReplaying = false
 /** The key target in which an input method writes, and the place of its text among the held input. */
-let composing: { target: HTMLElement, input: Input } | null = null
+let composing: { target: HTMLElement; input: Input } | null = null
 let composedTimer: ReturnType<typeof setTimeout> | undefined
 
 /** Holds input from now on. Returns how to end that, with something to do before the held input. */
-export function hold (): (first?: () => void) => void {
+export function hold(): (first?: () => void) => void {
   holds++
   return first => {
     holds--
@@ -35,16 +38,20 @@ export function hold (): (first?: () => void) => void {
 }
 
 /** Does something now, or after the held input. */
-export function inTurn (run: () => void, text = ''): void {
+export function inTurn(run: () => void, text = ''): void {
   if (isReplaying || (holds === 0 && composing === null)) run()
   else if (held.length < HELD_MAX) held.push({ run, text })
 }
 
 /** Returns the letters of the held input. */
-export const heldText = (): string => held.map(({ text }) => text).join('').trim()
+export const heldText = (): string =>
+  held
+    .map(({ text }) => text)
+    .join('')
+    .trim()
 
 /** Drops the held input. */
-export function dropHeld (): void {
+export function dropHeld(): void {
   held.length = 0
 }
 
@@ -52,9 +59,15 @@ export function dropHeld (): void {
  * Lets an element get text as events of `beforeinput`, also from input methods and the keyboards of phones. Its
  * content stays, but for the time of a composition: then it has `data-composing`, and gets `composed` afterwards.
  */
-export function setKeyTarget (element: HTMLElement, isTarget: boolean): void {
+export function setKeyTarget(element: HTMLElement, isTarget: boolean): void {
   if (isKeyTarget(element) === isTarget) return
-  const attributes = { 'data-key-target': '', contenteditable: 'true', spellcheck: 'false', autocorrect: 'off', autocapitalize: 'off' }
+  const attributes = {
+    'data-key-target': '',
+    contenteditable: 'true',
+    spellcheck: 'false',
+    autocorrect: 'off',
+    autocapitalize: 'off',
+  }
   for (const [name, value] of Object.entries(attributes)) setAttribute(element, name, isTarget && value)
 }
 
@@ -62,17 +75,23 @@ const isKeyTarget = (target: EventTarget | null): target is HTMLElement =>
   target instanceof HTMLElement && target.hasAttribute('data-key-target')
 
 /** Listens to the input of the whole page. */
-export function listen (): void {
+export function listen(): void {
   addEventListener('keydown', pressed, true)
   addEventListener('beforeinput', typed, true)
   addEventListener('paste', pasted, true)
   addEventListener('compositionstart', beginComposition, true)
   // The next syllable may begin at once, and would not survive a change of the focus.
-  addEventListener('compositionend', () => { composedTimer = setTimeout(endComposition) }, true)
+  addEventListener(
+    'compositionend',
+    () => {
+      composedTimer = setTimeout(endComposition)
+    },
+    true,
+  )
   addEventListener('pointerdown', endComposition, true)
 }
 
-function replay (): void {
+function replay(): void {
   if (isReplaying) return
   isReplaying = true
   try {
@@ -83,18 +102,22 @@ function replay (): void {
 }
 
 /** Takes an event from its target if it must wait. */
-function takes (event: Event): boolean {
+function takes(event: Event): boolean {
   const waits = holds > 0 || composing !== null
-  if (!waits || isReplaying || !(event.target instanceof Element) || event.target.closest('[data-type-ahead]') === null) return false
+  if (!waits || isReplaying || !(event.target instanceof Element) || event.target.closest('[data-type-ahead]') === null)
+    return false
   event.stopImmediatePropagation()
   return true
 }
 
-function pressed (event: KeyboardEvent): void {
+function pressed(event: KeyboardEvent): void {
   const { key, ctrlKey, metaKey } = event
   const control = ctrlKey || metaKey
   // A document may never arrive. The person can still go elsewhere, or load the page again.
-  const leaves = held.length === 0 && (key === 'Tab' || (control && key === 'r')) && (event.target as Element).matches('[data-type-ahead=opening]')
+  const leaves =
+    held.length === 0 &&
+    (key === 'Tab' || (control && key === 'r')) &&
+    (event.target as Element).matches('[data-type-ahead=opening]')
   if (leaves || NOT_HELD.test(key) || (control && NOT_HELD_WITH_CONTROL.test(key)) || !takes(event)) return
   // These bring their text in other events.
   if (event.isComposing || event.keyCode === 229 || key === 'Dead') return
@@ -105,7 +128,7 @@ function pressed (event: KeyboardEvent): void {
   endComposition()
 }
 
-function typed (event: InputEvent): void {
+function typed(event: InputEvent): void {
   const { inputType, data, target } = event
   if (!event.cancelable || event.isComposing) return
   if (isKeyTarget(target)) event.preventDefault()
@@ -118,14 +141,14 @@ function typed (event: InputEvent): void {
   endComposition()
 }
 
-function pasted (event: ClipboardEvent): void {
+function pasted(event: ClipboardEvent): void {
   if (!takes(event)) return
   event.preventDefault()
   const forms = Object.fromEntries(['text/plain', 'text/html'].map(form => [form, event.clipboardData?.getData(form) ?? '']))
   inTurn(() => paste(forms, event.timeStamp))
 }
 
-function beginComposition ({ target }: Event): void {
+function beginComposition({ target }: Event): void {
   clearTimeout(composedTimer)
   if (composing !== null || !isKeyTarget(target)) return
   composing = { target, input: { run: () => {}, text: '' } }
@@ -135,7 +158,7 @@ function beginComposition ({ target }: Event): void {
   getSelection()?.collapse(target, 0)
 }
 
-function endComposition (): void {
+function endComposition(): void {
   if (composing === null) return
   const { target, input } = composing
   const text = target.textContent

@@ -1,13 +1,16 @@
 // Times in words.
 
-import { locale, words, type Unit } from '../words'
+import { locale, type Unit, words } from '../words'
 
 const UNITS: Array<[Unit, number]> = [
-  ['minute', 60_000], ['hour', 3_600_000], ['day', 86_400_000], ['week', 7 * 86_400_000]
+  ['minute', 60_000],
+  ['hour', 3_600_000],
+  ['day', 86_400_000],
+  ['week', 7 * 86_400_000],
 ]
 
 /** Returns how long ago a time was, such as `5 minutes ago`. After some weeks it is a date. */
-export function ago (ms: number, now: number): string {
+export function ago(ms: number, now: number): string {
   const passed = Math.max(0, now - ms)
   if (passed > 30 * 86_400_000) return onDay(ms)
   const found = UNITS.findLast(([, length]) => passed >= length)
@@ -15,11 +18,10 @@ export function ago (ms: number, now: number): string {
 }
 
 /** Returns a time with its day and minute. */
-export const exactly = (ms: number): string =>
-  new Date(ms).toLocaleString(locale, { dateStyle: 'full', timeStyle: 'short' })
+export const exactly = (ms: number): string => new Date(ms).toLocaleString(locale, { dateStyle: 'full', timeStyle: 'short' })
 
 /** Returns a day, such as `5 Nov 2026`. */
-export function onDay (ms: number): string {
+export function onDay(ms: number): string {
   const date = new Date(ms)
   return `${date.getDate()} ${words.months[date.getMonth()]!} ${date.getFullYear()}`
 }

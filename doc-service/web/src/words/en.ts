@@ -64,9 +64,8 @@ export const en = {
   nameIsFixed: 'Your link gives you this name.',
   someone: 'Someone',
   guest: (number: number) => `Guest ${number}`,
-  whoIsHere: (names: string[]) => names.length === 0
-    ? 'Only you are here'
-    : `${listed(names, 'and')} ${names.length === 1 ? 'is' : 'are'} here`,
+  whoIsHere: (names: string[]) =>
+    names.length === 0 ? 'Only you are here' : `${listed(names, 'and')} ${names.length === 1 ? 'is' : 'are'} here`,
 
   // Connection and saving
   allSaved: 'All changes saved',
@@ -86,7 +85,7 @@ export const en = {
     notice: (data: string) => `This document also holds data of another program: ${data}.`,
     remove: 'Remove',
     question: 'Remove the other data?',
-    hint: (data: string) => `This removes ${data} for everybody, also for a program that needs it. This cannot be undone.`
+    hint: (data: string) => `This removes ${data} for everybody, also for a program that needs it. This cannot be undone.`,
   },
 
   // What went wrong
@@ -152,7 +151,7 @@ export const en = {
     regexp: 'Pattern',
     'by word': 'Whole words',
     replace: 'Replace',
-    'replace all': 'Replace all'
+    'replace all': 'Replace all',
   } as Record<string, string>,
 
   // Sheets
@@ -167,7 +166,8 @@ export const en = {
     cut: 'Cut',
     paste: 'Paste',
     pasteHere: 'Paste into this field',
-    pasteHint: (keys: string) => `This browser does not let the page read the clipboard. Press ${keys}, or touch and hold the field.`,
+    pasteHint: (keys: string) =>
+      `This browser does not let the page read the clipboard. Press ${keys}, or touch and hold the field.`,
     clear: 'Clear',
     copied: (cells: number) => counted(cells, 'cell copied', 'cells copied'),
     notCopied: 'The cells were not copied.',
@@ -230,7 +230,7 @@ export const en = {
       '#SPILL!': 'There is no room for all values.',
       '#CALC!': 'This cannot be computed.',
       '#N/IMPL!': 'This cannot be computed.',
-      '#LIMIT!': 'It takes too much time or memory.'
+      '#LIMIT!': 'It takes too much time or memory.',
     } as Record<string, string>,
     decimalHint: 'Write 1.5 for 1,5, and commas between values.',
     waiting: 'Waiting for the service. What you type is kept.',
@@ -257,10 +257,11 @@ export const en = {
       reordered: 'Two people sorted or moved the same lines at the same time. Check that sums still have all their cells.',
       partial: 'Somebody else has worked on this since. That part stays as it is.',
       copy_again: 'The copied formulas have moved or changed meanwhile. Copy them again.',
+      moved: 'Somebody moved rows or columns meanwhile. Check the addresses in the formula, and enter it again.',
       no_table: 'There is no table here.',
       no_number: 'Type a number or a date.',
-      computing: 'Formulas are still being computed. Try again in a moment.'
-    }
+      computing: 'Formulas are still being computed. Try again in a moment.',
+    },
   },
 
   formatting,
@@ -301,7 +302,7 @@ export const en = {
       less: 'Less than',
       between: 'Between',
       empty: 'Is empty',
-      filled: 'Is not empty'
+      filled: 'Is not empty',
     },
     limit: 'Value',
     allValues: 'All values',
@@ -312,7 +313,7 @@ export const en = {
     onlyYou: 'only for you',
     everybody: 'for everybody',
     again: 'Apply again',
-    showAll: 'Show all rows'
+    showAll: 'Show all rows',
   },
   outline: {
     title: 'Group',
@@ -321,7 +322,7 @@ export const en = {
     groupCols: 'Group columns',
     ungroupCols: 'Ungroup columns',
     collapse: 'Collapse',
-    expand: 'Expand'
+    expand: 'Expand',
   },
   // Spreadsheet files
   files: {
@@ -360,15 +361,16 @@ export const en = {
       rich_texts: (count: number) => `Formats inside ${counted(count, 'text', 'texts')}`,
       looks: () => 'Formats, widths and merged cells. Hidden rows are shown.',
       formulas: (count: number) => `${counted(count, 'formula', 'formulas')}. The values stay.`,
-      values: (count: number) => `${counted(count, 'value of a formula', 'values of formulas')}. The result is another one here: see the notes on the cells.`,
+      values: (count: number) =>
+        `${counted(count, 'value of a formula', 'values of formulas')}. The result is another one here: see the notes on the cells.`,
       uncompared_values: () => 'Values of formulas. They are computed anew, and could not be compared.',
       names: (count: number) => counted(count, 'name for a formula', 'names for formulas'),
       sheets: (count: number) => counted(count, 'other sheet', 'other sheets'),
       sheet_names: (count: number) => `${counted(count, 'name of a sheet', 'names of sheets')}, shortened to 31 letters`,
       long_texts: (count: number) => `The ends of ${counted(count, 'long text', 'long texts')}`,
       merges: (count: number) => counted(count, 'merged area', 'merged areas'),
-      letters: (count: number) => `${counted(count, 'letter', 'letters')} that cannot be read. Another encoding may fit.`
-    }
+      letters: (count: number) => `${counted(count, 'letter', 'letters')} that cannot be read. Another encoding may fit.`,
+    },
   },
 
   // Charts
@@ -398,8 +400,8 @@ export const en = {
       too_many: 'These are too many cells for a chart.',
       too_many_series: 'A chart shows at most 30 series or slices.',
       too_narrow: 'There is no room for so many bars. Choose lines, or make the chart larger.',
-      range: 'These numbers cannot be drawn on one axis.'
-    } as Record<string, string>
+      range: 'These numbers cannot be drawn on one axis.',
+    } as Record<string, string>,
   },
 
   // Everywhere
@@ -407,7 +409,7 @@ export const en = {
   close: 'Close',
   copy: 'Copy',
   copied: 'Copied',
-  tryAgain: 'Try again'
+  tryAgain: 'Try again',
 }
 
 /** The words of a language. */

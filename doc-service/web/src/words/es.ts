@@ -7,7 +7,12 @@ import { grouped, listed } from './plain'
 const counted = (count: number, one: string, many: string): string =>
   `${count < 10_000 ? count : grouped(count, '.')} ${count === 1 ? one : many}`
 
-const UNITS = { minute: ['minuto', 'minutos'], hour: ['hora', 'horas'], day: ['día', 'días'], week: ['semana', 'semanas'] } as const
+const UNITS = {
+  minute: ['minuto', 'minutos'],
+  hour: ['hora', 'horas'],
+  day: ['día', 'días'],
+  week: ['semana', 'semanas'],
+} as const
 
 export const es: Words = {
   documents: 'Documentos',
@@ -63,9 +68,10 @@ export const es: Words = {
   nameIsFixed: 'Tu enlace te da este nombre.',
   someone: 'Alguien',
   guest: number => `Invitado ${number}`,
-  whoIsHere: names => names.length === 0
-    ? 'Solo estás tú'
-    : `${listed(names, /^(i|hi[^ae])/i.test(names.at(-1)!) ? 'e' : 'y')} ${names.length === 1 ? 'está' : 'están'} aquí`,
+  whoIsHere: names =>
+    names.length === 0
+      ? 'Solo estás tú'
+      : `${listed(names, /^(i|hi[^ae])/i.test(names.at(-1)!) ? 'e' : 'y')} ${names.length === 1 ? 'está' : 'están'} aquí`,
 
   allSaved: 'Todos los cambios guardados',
   saving: 'Guardando…',
@@ -84,7 +90,7 @@ export const es: Words = {
     notice: (data: string) => `Este documento también contiene datos de otro programa: ${data}.`,
     remove: 'Quitar',
     question: '¿Quitar los otros datos?',
-    hint: (data: string) => `Se quitará ${data} para todos, aunque otro programa lo necesite. No se puede deshacer.`
+    hint: (data: string) => `Se quitará ${data} para todos, aunque otro programa lo necesite. No se puede deshacer.`,
   },
 
   unreachable: 'No se puede conectar con el servidor.',
@@ -154,7 +160,7 @@ export const es: Words = {
     'on line': 'en la línea',
     'replaced match on line $': 'reemplazado en la línea $',
     'replaced $ matches': '$ reemplazados',
-    'Control character': 'Carácter de control'
+    'Control character': 'Carácter de control',
   },
 
   grid: {
@@ -199,7 +205,10 @@ export const es: Words = {
     replace: { one: 'Reemplazar', all: 'Reemplazar todo' },
     replaced: cells => counted(cells, 'reemplazada', 'reemplazadas'),
     options: {
-      match_case: 'Mayúsculas y minúsculas', whole_cell: 'Celda entera', formulas: 'También fórmulas', all_sheets: 'Todas las hojas'
+      match_case: 'Mayúsculas y minúsculas',
+      whole_cell: 'Celda entera',
+      formulas: 'También fórmulas',
+      all_sheets: 'Todas las hojas',
     },
     note: 'Nota',
     ownNote: 'Tu nota',
@@ -232,7 +241,7 @@ export const es: Words = {
       '#SPILL!': 'No hay sitio para todos los valores.',
       '#CALC!': 'Esto no se puede calcular.',
       '#N/IMPL!': 'Esto no se puede calcular.',
-      '#LIMIT!': 'Necesita demasiado tiempo o memoria.'
+      '#LIMIT!': 'Necesita demasiado tiempo o memoria.',
     },
     decimalHint: 'Escribe 1.5 en vez de 1,5, y comas entre los valores.',
     waiting: 'Esperando al servicio. Lo que escribes se conserva.',
@@ -255,13 +264,15 @@ export const es: Words = {
       full: 'El documento está lleno.',
       merged: 'Hay celdas combinadas. Sepáralas primero.',
       filtered: 'Hay filas que oculta un filtro. Muestra antes todas las filas.',
-      reordered: 'Dos personas ordenaron o movieron las mismas filas o columnas a la vez. Comprueba que las sumas aún tienen todas sus celdas.',
+      reordered:
+        'Dos personas ordenaron o movieron las mismas filas o columnas a la vez. Comprueba que las sumas aún tienen todas sus celdas.',
       partial: 'Otra persona ha trabajado en esto después. Esa parte se queda como está.',
       copy_again: 'Las fórmulas copiadas se han movido o han cambiado. Cópialas otra vez.',
+      moved: 'Alguien ha movido filas o columnas entretanto. Comprueba las referencias de la fórmula y vuelve a introducirla.',
       no_table: 'Aquí no hay ninguna tabla.',
       no_number: 'Escribe un número o una fecha.',
-      computing: 'Las fórmulas aún se están calculando. Inténtalo de nuevo en un momento.'
-    }
+      computing: 'Las fórmulas aún se están calculando. Inténtalo de nuevo en un momento.',
+    },
   },
 
   formatting,
@@ -301,7 +312,7 @@ export const es: Words = {
       less: 'Menor que',
       between: 'Entre',
       empty: 'Está vacía',
-      filled: 'No está vacía'
+      filled: 'No está vacía',
     },
     limit: 'Valor',
     allValues: 'Todos los valores',
@@ -312,7 +323,7 @@ export const es: Words = {
     onlyYou: 'solo para ti',
     everybody: 'para todos',
     again: 'Aplicar de nuevo',
-    showAll: 'Mostrar todas las filas'
+    showAll: 'Mostrar todas las filas',
   },
   outline: {
     title: 'Agrupar',
@@ -321,7 +332,7 @@ export const es: Words = {
     groupCols: 'Agrupar columnas',
     ungroupCols: 'Desagrupar columnas',
     collapse: 'Contraer',
-    expand: 'Expandir'
+    expand: 'Expandir',
   },
   files: {
     openFile: 'Abrir un archivo',
@@ -358,15 +369,16 @@ export const es: Words = {
       rich_texts: count => `Formatos dentro de ${counted(count, 'texto', 'textos')}`,
       looks: () => 'Formatos, anchos y celdas combinadas. Las filas ocultas se muestran.',
       formulas: count => `${counted(count, 'fórmula', 'fórmulas')}. Los valores se conservan.`,
-      values: count => `${counted(count, 'valor de una fórmula', 'valores de fórmulas')}. Aquí el resultado es otro: mira las notas de las celdas.`,
+      values: count =>
+        `${counted(count, 'valor de una fórmula', 'valores de fórmulas')}. Aquí el resultado es otro: mira las notas de las celdas.`,
       uncompared_values: () => 'Valores de fórmulas. Se calculan de nuevo y no se han podido comparar.',
       names: count => counted(count, 'nombre de fórmula', 'nombres de fórmulas'),
       sheets: count => counted(count, 'hoja más', 'hojas más'),
       sheet_names: count => `${counted(count, 'nombre de hoja', 'nombres de hojas')}, con 31 letras como máximo`,
       long_texts: count => `El final de ${counted(count, 'texto largo', 'textos largos')}`,
       merges: count => counted(count, 'área combinada', 'áreas combinadas'),
-      letters: count => `${counted(count, 'letra ilegible', 'letras ilegibles')}. Quizá convenga otra codificación.`
-    }
+      letters: count => `${counted(count, 'letra ilegible', 'letras ilegibles')}. Quizá convenga otra codificación.`,
+    },
   },
 
   chart: {
@@ -393,13 +405,13 @@ export const es: Words = {
       too_many: 'Son demasiadas celdas para un gráfico.',
       too_many_series: 'Un gráfico muestra como máximo 30 series o sectores.',
       too_narrow: 'No hay sitio para tantas barras. Elige líneas, o agranda el gráfico.',
-      range: 'Estos números no se pueden dibujar en un solo eje.'
-    }
+      range: 'Estos números no se pueden dibujar en un solo eje.',
+    },
   },
 
   cancel: 'Cancelar',
   close: 'Cerrar',
   copy: 'Copiar',
   copied: 'Copiado',
-  tryAgain: 'Intentar de nuevo'
+  tryAgain: 'Intentar de nuevo',
 }

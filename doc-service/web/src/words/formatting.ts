@@ -13,7 +13,7 @@ export const en = {
     time: 'Time',
     date_time: 'Date and time',
     duration: 'Duration',
-    text: 'Text'
+    text: 'Text',
   },
   custom: 'Custom',
   customHint: '0 is a digit, # one that may be missing. For example: #,##0.00 "kg" or dd.mm.yyyy',
@@ -26,7 +26,15 @@ export const en = {
   usualColor: 'Usual colour',
   noColor: 'No colour',
   colors: {
-    red: 'Red', orange: 'Orange', yellow: 'Yellow', green: 'Green', teal: 'Teal', blue: 'Blue', purple: 'Purple', pink: 'Pink', gray: 'Grey'
+    red: 'Red',
+    orange: 'Orange',
+    yellow: 'Yellow',
+    green: 'Green',
+    teal: 'Teal',
+    blue: 'Blue',
+    purple: 'Purple',
+    pink: 'Pink',
+    gray: 'Grey',
   } as Record<string, string>,
   borders: 'Borders',
   sides: {
@@ -37,10 +45,15 @@ export const en = {
     top: 'Border above',
     bottom: 'Border below',
     left: 'Border at the left',
-    right: 'Border at the right'
+    right: 'Border at the right',
   },
   lines: {
-    thin: 'Thin line', medium: 'Medium line', thick: 'Thick line', dashed: 'Dashed line', dotted: 'Dotted line', double: 'Double line'
+    thin: 'Thin line',
+    medium: 'Medium line',
+    thick: 'Thick line',
+    dashed: 'Dashed line',
+    dotted: 'Dotted line',
+    double: 'Double line',
   },
   position: 'Position of the text',
   positions: { left: 'Left', center: 'Centre', right: 'Right', top: 'Top', middle: 'Middle', bottom: 'Bottom' },
@@ -63,14 +76,14 @@ export const en = {
       other: 'Not equal to',
       contains: 'Text contains',
       empty: 'Empty',
-      duplicate: 'Duplicate values'
+      duplicate: 'Duplicate values',
     },
     value: 'Value',
     second: 'Second value',
     missing: 'The condition needs a value.',
     add: 'Add',
-    remove: (rule: string) => `Remove ${rule}`
-  }
+    remove: (rule: string) => `Remove ${rule}`,
+  },
 }
 
 export const es: typeof en = {
@@ -86,7 +99,7 @@ export const es: typeof en = {
     time: 'Hora',
     date_time: 'Fecha y hora',
     duration: 'Duración',
-    text: 'Texto'
+    text: 'Texto',
   },
   custom: 'Personalizado',
   customHint: '0 es una cifra, # una que puede faltar. Por ejemplo: #,##0.00 "kg" o dd/mm/yyyy',
@@ -99,7 +112,15 @@ export const es: typeof en = {
   usualColor: 'Color normal',
   noColor: 'Sin color',
   colors: {
-    red: 'Rojo', orange: 'Naranja', yellow: 'Amarillo', green: 'Verde', teal: 'Turquesa', blue: 'Azul', purple: 'Morado', pink: 'Rosa', gray: 'Gris'
+    red: 'Rojo',
+    orange: 'Naranja',
+    yellow: 'Amarillo',
+    green: 'Verde',
+    teal: 'Turquesa',
+    blue: 'Azul',
+    purple: 'Morado',
+    pink: 'Rosa',
+    gray: 'Gris',
   },
   borders: 'Bordes',
   sides: {
@@ -110,10 +131,15 @@ export const es: typeof en = {
     top: 'Borde superior',
     bottom: 'Borde inferior',
     left: 'Borde izquierdo',
-    right: 'Borde derecho'
+    right: 'Borde derecho',
   },
   lines: {
-    thin: 'Línea fina', medium: 'Línea media', thick: 'Línea gruesa', dashed: 'Línea discontinua', dotted: 'Línea de puntos', double: 'Línea doble'
+    thin: 'Línea fina',
+    medium: 'Línea media',
+    thick: 'Línea gruesa',
+    dashed: 'Línea discontinua',
+    dotted: 'Línea de puntos',
+    double: 'Línea doble',
   },
   position: 'Posición del texto',
   positions: { left: 'Izquierda', center: 'Centro', right: 'Derecha', top: 'Arriba', middle: 'En medio', bottom: 'Abajo' },
@@ -136,12 +162,12 @@ export const es: typeof en = {
       other: 'Distinto de',
       contains: 'El texto contiene',
       empty: 'Vacía',
-      duplicate: 'Valores repetidos'
+      duplicate: 'Valores repetidos',
     },
     value: 'Valor',
     second: 'Segundo valor',
     missing: 'La condición necesita un valor.',
     add: 'Añadir',
-    remove: rule => `Quitar ${rule}`
-  }
+    remove: rule => `Quitar ${rule}`,
+  },
 }

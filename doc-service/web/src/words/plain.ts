@@ -2,8 +2,7 @@
 // every page would wait.
 
 /** Returns a whole number with a separator between thousands. */
-export const grouped = (count: number, separator: string): string =>
-  String(count).replace(/\B(?=(\d{3})+$)/g, separator)
+export const grouped = (count: number, separator: string): string => String(count).replace(/\B(?=(\d{3})+$)/g, separator)
 
 /** Returns names as a list, such as `Ana, Ben and Cleo`. */
 export const listed = (names: string[], and: string): string =>

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 
-use super::Calculator;
+use super::EvaluatorClient;
 use super::value::Value;
 
 mod everyday;
@@ -54,9 +54,9 @@ fn values(formulas: &[String]) -> BTreeMap<String, Value> {
             places.push((formula, at));
         }
     }
-    let mut calculator = Calculator::spawn(|| {}).unwrap();
-    calculator.load(document.workbook());
-    let values = calculator.wait(std::time::Duration::from_secs(120)).expect("computed in time");
+    let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
+    evaluator.load(document.workbook());
+    let values = evaluator.wait(std::time::Duration::from_secs(120)).expect("computed in time");
     let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
     let of = |at: Position| values.of(sheet, sheet.key_at(at.row, at.col).unwrap());
     places.into_iter().map(|(formula, at)| (formula.clone(), of(at))).collect()

@@ -116,7 +116,7 @@ pub(super) fn parameter(function: &str, place: usize) -> Parameter {
     }
 }
 
-/// Returns true if a function gives one result for each cell of an area in this argument.
+/// Returns true if a function gives one result for each cell of a range in this argument.
 pub fn repeats_for_each(function: &str, place: usize) -> bool {
     match function {
         "ROW" | "COLUMN" | "TRANSPOSE" => true,

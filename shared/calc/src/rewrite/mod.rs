@@ -12,7 +12,7 @@
 //! - [`criteria`]: `COUNTIF` and similar functions.
 //! - [`lookups`]: searches in lists.
 //! - [`texts`]: numbers that become texts: `&`, `TEXT`. [`number_format`] parses a format.
-//! - [`remainder`]: the rest of numbers that cancel out.
+//! - [`cancellation`]: the rounding error of numbers that cancel out.
 //! - [`functions`], [`shape`]: properties of functions, and of parts of a formula.
 //! - [`groups`]: brackets that the engine loses.
 //! - [`template`], [`children`]: build formulas and take them apart.
@@ -25,12 +25,13 @@ use ironcalc_base::expressions::parser::{Node, Parser, new_parser_english};
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 
+use self::cancellation::may_leave;
 use self::children::each_child;
-use self::remainder::may_leave;
 use self::shape::{Shape, is_cheap, shape};
 use self::template::Templates;
 
 mod arrays;
+mod cancellation;
 mod children;
 mod comparisons;
 mod criteria;
@@ -38,14 +39,13 @@ pub(super) mod functions;
 mod groups;
 mod lookups;
 mod number_format;
-mod remainder;
 mod rules;
 mod shape;
 mod template;
 mod texts;
 
+pub(super) use self::cancellation::leaving;
 pub(super) use self::groups::has_groups;
-pub(super) use self::remainder::leaving;
 pub(super) use self::shape::name_of;
 
 /// Rewrites parsed formulas.

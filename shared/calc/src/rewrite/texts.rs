@@ -226,15 +226,15 @@ impl Rewriter {
                 });
                 // Moves the time slightly after the start of a second. Otherwise a rounding error of added
                 // times could cost a whole minute.
-                let moment = match (has_time, fraction) {
+                let date_time = match (has_time, fraction) {
                     (false, _) => "_a+1E-9".to_owned(),
                     (true, None) => "INT(_a*86400+1E-5)/86400+1E-9".to_owned(),
                     (true, Some(decimals)) => format!("ROUND(_a*86400,{decimals})/86400+1E-9"),
                 };
-                let moment = self.fill(&moment, std::slice::from_ref(number));
+                let date_time = self.fill(&date_time, std::slice::from_ref(number));
                 let mut text: Option<Node> = None;
                 for piece in pieces {
-                    let piece = self.piece(&moment, piece);
+                    let piece = self.piece(&date_time, piece);
                     text = Some(match text {
                         Some(text) => self.fill("_a&_b", &[text, piece]),
                         None => piece,
@@ -250,17 +250,17 @@ impl Rewriter {
         }
     }
 
-    fn piece(&mut self, moment: &Node, piece: &Piece) -> Node {
-        let moment = moment.clone();
+    fn piece(&mut self, date_time: &Node, piece: &Piece) -> Node {
+        let date_time = date_time.clone();
         match piece {
-            Piece::Plain(format) => self.fill("TEXT(_a,_b)", &[moment, string(format)]),
+            Piece::Plain(format) => self.fill("TEXT(_a,_b)", &[date_time, string(format)]),
             Piece::Literal(text) => string(text),
-            Piece::Minutes(format) => self.fill("TEXT(MINUTE(_a),_b)", &[moment, string(format)]),
+            Piece::Minutes(format) => self.fill("TEXT(MINUTE(_a),_b)", &[date_time, string(format)]),
             Piece::Seconds { format, decimals } => {
-                let parts = [moment, string(format), Node::NumberKind((*decimals).into())];
+                let parts = [date_time, string(format), Node::NumberKind((*decimals).into())];
                 self.fill("TEXT(MOD(ROUND((_a-1E-9)*86400,_c),60),_b)", &parts)
             }
-            Piece::AllSeconds(format) => self.fill("TEXT(INT(_a*86400),_b)", &[moment, string(format)]),
+            Piece::AllSeconds(format) => self.fill("TEXT(INT(_a*86400),_b)", &[date_time, string(format)]),
         }
     }
 }

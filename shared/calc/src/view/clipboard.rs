@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::style::Align;
-use rustidocs_sheet::{Area, CellKey, Clipboard, Edit, EditError, Sheet, SheetDocument, Style, plain};
+use rustidocs_sheet::{CellKey, CellRange, Clipboard, Edit, EditError, Sheet, SheetDocument, Style, plain};
 
 use crate::value::{Value, Values};
 
@@ -17,25 +17,30 @@ const ENGLISH: u32 = 1033;
 #[derive(Debug, Clone)]
 pub struct Copied {
     /// The text that the clipboard got. If the clipboard has another text now, it comes from another program.
-    text: String,
+    text: Arc<str>,
     cells: Arc<Clipboard>,
 }
 
 impl Copied {
     /// Copies cells. With `cut` they stay until they are pasted, and then leave their place. Also returns
     /// their HTML.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
+    /// cells.
     pub fn take(
         document: &SheetDocument,
         values: &Values,
         sheet: &str,
-        area: Area,
+        range: CellRange,
         cut: bool,
     ) -> Result<(Copied, String), EditError> {
-        let cells = if cut { document.cut(sheet, area) } else { document.copy(sheet, area) }?;
-        let area = cells.source(area);
+        let cells = if cut { document.cut(sheet, range) } else { document.copy(sheet, range) }?;
+        let range = cells.source(range);
         let sheet = document.workbook().sheet(sheet).ok_or(EditError::NoSheet)?;
-        let (text, html) = (to_text(sheet, area, values), to_html(sheet, area, values));
-        Ok((Copied { text, cells: Arc::new(cells) }, html))
+        let (text, html) = (to_text(sheet, range, values), to_html(sheet, range, values));
+        Ok((Copied { text: text.into(), cells: Arc::new(cells) }, html))
     }
 
     /// The text for the clipboard.
@@ -43,22 +48,27 @@ impl Copied {
         &self.text
     }
 
-    /// Returns the current area of the cut cells, if all of them are in this sheet.
-    pub fn cut_from(&self, sheet: &Sheet) -> Option<Area> {
+    /// Returns the current range of the cut cells, if all of them are in this sheet.
+    pub fn cut_from(&self, sheet: &Sheet) -> Option<CellRange> {
         self.cells.cut_from(sheet)
     }
 
     /// Pastes what the clipboard has: the copied cells if the text is theirs, else the tables in the HTML,
     /// else the text.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`SheetDocument::paste`], [`SheetDocument::paste_html`] or
+    /// [`SheetDocument::paste_text`].
     pub fn paste(
         copied: &mut Option<Copied>,
         document: &mut SheetDocument,
         sheet: &str,
-        into: Area,
+        into: CellRange,
         text: &str,
         html: Option<&str>,
     ) -> Result<Edit, EditError> {
-        let Some(own) = copied.as_mut().filter(|copied| copied.text == text) else {
+        let Some(own) = copied.as_mut().filter(|copied| *copied.text == *text) else {
             return match html.map(|html| document.paste_html(sheet, into, html)).transpose()?.flatten() {
                 Some(edit) => Ok(edit),
                 None => document.paste_text(sheet, into, text),
@@ -76,9 +86,9 @@ impl Copied {
 }
 
 /// Returns cells as text in the form that they show, with tabs between columns and one line per row.
-pub fn to_text(sheet: &Sheet, area: Area, values: &Values) -> String {
+pub fn to_text(sheet: &Sheet, range: CellRange, values: &Values) -> String {
     let mut out = String::new();
-    rows(sheet, area, |first_row, first_col, key| {
+    rows(sheet, range, |first_row, first_col, key| {
         match (first_row, first_col) {
             (false, true) => out.push('\n'),
             (_, false) => out.push('\t'),
@@ -96,9 +106,9 @@ pub fn to_text(sheet: &Sheet, area: Area, values: &Values) -> String {
 }
 
 /// Returns cells as an HTML table.
-pub fn to_html(sheet: &Sheet, area: Area, values: &Values) -> String {
+pub fn to_html(sheet: &Sheet, range: CellRange, values: &Values) -> String {
     let mut out = String::from("<meta charset=\"utf-8\"><table>");
-    rows(sheet, area, |first_row, first_col, key| {
+    rows(sheet, range, |first_row, first_col, key| {
         if first_col {
             out.push_str(if first_row { "<tr>" } else { "</tr><tr>" });
         }
@@ -151,10 +161,10 @@ fn in_tags(style: &Style, mut text: String) -> String {
 }
 
 /// Calls `cell` for every cell. The flags are true in the first row, and in the first column.
-fn rows(sheet: &Sheet, area: Area, mut cell: impl FnMut(bool, bool, Option<CellKey>)) {
-    for (n, row) in sheet.rows().unfiltered(area.first_row..area.last_row + 1).enumerate() {
-        for col in area.first_col..=area.last_col {
-            cell(n == 0, col == area.first_col, sheet.key_at(row, col));
+fn rows(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, bool, Option<CellKey>)) {
+    for (n, row) in sheet.rows().unfiltered(range.first_row..range.last_row + 1).enumerate() {
+        for col in range.first_col..=range.last_col {
+            cell(n == 0, col == range.first_col, sheet.key_at(row, col));
         }
     }
 }
@@ -165,11 +175,11 @@ fn libreoffice_format(code: &str) -> String {
     let format = NumberFormat::parse(code);
     let (is_dated, is_duration) = format.is_dated();
     let known = match format.number_kind() {
-        NumberKind::Moment if is_dated && code.contains('h') => "YYYY-MM-DD HH:MM:SS",
-        NumberKind::Moment if is_dated => "YYYY-MM-DD",
-        NumberKind::Moment if is_duration => "[HH]:MM:SS",
-        NumberKind::Moment if code.contains('s') => "HH:MM:SS",
-        NumberKind::Moment => "HH:MM",
+        NumberKind::DateTime if is_dated && code.contains('h') => "YYYY-MM-DD HH:MM:SS",
+        NumberKind::DateTime if is_dated => "YYYY-MM-DD",
+        NumberKind::DateTime if is_duration => "[HH]:MM:SS",
+        NumberKind::DateTime if code.contains('s') => "HH:MM:SS",
+        NumberKind::DateTime => "HH:MM",
         NumberKind::Currency => "#,##0.00",
         NumberKind::Percent if code.contains('.') => "0.00%",
         _ => code,

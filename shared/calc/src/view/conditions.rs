@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rustidocs_sheet::format::computed;
 use rustidocs_sheet::rules::{Repeated, StoredRule, Test};
-use rustidocs_sheet::{Area, CellKey, Position, Sheet, Style};
+use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
 
 use crate::value::{Value, Values};
 
@@ -48,35 +48,36 @@ impl Values {
         here.find(|stored| holds(stored)).map(|stored| &stored.rule.style)
     }
 
-    /// Returns the values that several cells of a rule's area have.
+    /// Returns the values that several cells of a rule's range have.
     fn repeated(&self, sheet: &Sheet, stored: &StoredRule) -> Repeated {
-        sheet.repeated().of(stored.area, self.generation, || self.find_repeated(sheet))
+        sheet.repeated().of(stored.range, self.generation, || self.find_repeated(sheet))
     }
 
     /// Finds the repeated values for all rules of a sheet at once. So many rules take hardly more time than
     /// one.
-    fn find_repeated(&self, sheet: &Sheet) -> Vec<(Area, Repeated)> {
-        let areas = sheet.searched_areas(None, || self.filled(sheet));
-        let mut found: Vec<Found> = areas.iter().map(|_| Found::default()).collect();
+    fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, Repeated)> {
+        let ranges = sheet.searched_ranges(None, || self.filled(sheet));
+        let mut found: Vec<Found> = ranges.iter().map(|_| Found::default()).collect();
         let value = |key: CellKey| comparable(&self.of(sheet, key));
-        if areas.iter().map(Area::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
-            for (area, found) in areas.iter().zip(&mut found) {
-                let keys = area.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+        if ranges.iter().map(CellRange::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
+            for (range, found) in ranges.iter().zip(&mut found) {
+                let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
                 keys.filter_map(value).for_each(|value| found.add(&value));
             }
         } else {
             for key in self.filled(sheet) {
                 let Some(at) = sheet.position(key) else { continue };
-                let mut here = areas.iter().zip(&mut found).filter(|(area, _)| area.contains(at)).peekable();
+                let mut here =
+                    ranges.iter().zip(&mut found).filter(|(range, _)| range.contains(at)).peekable();
                 let value = here.peek().and_then(|_| value(key));
                 here.zip(value.iter().cycle()).for_each(|((_, found), value)| found.add(value));
             }
         }
-        areas.into_iter().zip(found).map(|(area, found)| (area, Arc::new(found.repeated))).collect()
+        ranges.into_iter().zip(found).map(|(range, found)| (range, Arc::new(found.repeated))).collect()
     }
 }
 
-/// Values of an area: all of them, and those that several cells have.
+/// Values of a range: all of them, and those that several cells have.
 #[derive(Default)]
 struct Found {
     all: HashSet<String>,
@@ -109,7 +110,7 @@ mod tests {
         let texts = ["5", "7.5", "10", "table", "Chair", "2026-03-01", "chair", "", "=1/0", "7.5"];
         let cells: Vec<_> = (0..).map(|row| Position { row, col: 0 }).zip(texts).collect();
         document.type_all(FIRST_SHEET, &cells).unwrap();
-        let column = Area::between(at("A1"), at("A10"));
+        let column = CellRange::between(at("A1"), at("A10"));
         let mut found = |test, values: &[&str]| {
             let style = Style { bold: true, ..Style::default() };
             let rule = Rule::typed(test, values, style, &InputContext::default())?;
@@ -117,7 +118,7 @@ mod tests {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let is_bold = |row: &usize| {
                 let key = sheet.key_at(*row, 0).unwrap();
-                Values::default().look(sheet, key).is_some_and(|look| look.bold)
+                Values::default().render(sheet, key).is_some_and(|look| look.bold)
             };
             let rows = (0..texts.len()).filter(is_bold).map(|row| row + 1).collect::<Vec<_>>();
             document.undo().unwrap();
@@ -138,13 +139,13 @@ mod tests {
     }
 
     #[test]
-    fn many_rules_on_large_areas_have_a_common_bound() {
+    fn many_rules_on_large_ranges_have_a_common_bound() {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();
         document.type_all(FIRST_SHEET, &cells).unwrap();
         let rule = Rule { test: Test::Duplicate, values: Vec::new(), style: Style::default() };
-        let columns = |last| Area::between(at("A1"), at(last));
+        let columns = |last| CellRange::between(at("A1"), at(last));
         for last in ["A1048576", "A1048576", "B1048576"] {
             document.add_rule(FIRST_SHEET, columns(last), &rule).unwrap();
         }
@@ -152,10 +153,10 @@ mod tests {
         let values = Values::default().find_repeated(sheet);
         assert_eq!(values.len(), 2, "equal areas are searched once");
         assert!(values.iter().all(|(_, values)| values.contains("7")), "{values:?}");
-        // Two of the areas may have so many filled cells, and the third one may not.
+        // Two of the ranges may have so many filled cells, and the third one may not.
         let key = sheet.key_at(0, 0).unwrap();
         let filled = || std::iter::repeat_n(key, SHEET_REPEATED_CELLS_MAX / 2);
-        let searched = sheet.searched_areas(Some(columns("C1048576")), filled);
+        let searched = sheet.searched_ranges(Some(columns("C1048576")), filled);
         assert_eq!(searched, [columns("A1048576"), columns("B1048576")]);
     }
 
@@ -167,8 +168,8 @@ mod tests {
             let style = Style { fill: Some(fill.into()), ..Style::default() };
             Rule::typed(Test::Empty, &[], style, &InputContext::default()).unwrap()
         };
-        let of_ana = ana.add_rule(FIRST_SHEET, Area::cell(at("A1")), &rule("#ff0000")).unwrap();
-        let of_ben = ben.add_rule(FIRST_SHEET, Area::cell(at("A1")), &rule("#00ff00")).unwrap();
+        let of_ana = ana.add_rule(FIRST_SHEET, CellRange::cell(at("A1")), &rule("#ff0000")).unwrap();
+        let of_ben = ben.add_rule(FIRST_SHEET, CellRange::cell(at("A1")), &rule("#00ff00")).unwrap();
         for (person, edit) in [(&mut ana, of_ben), (&mut ben, of_ana)] {
             person.apply(&edit.updates.iter().map(|update| &update[..]).collect::<Vec<_>>());
         }

@@ -9,6 +9,10 @@ use shared::limits::CSV_SEPARATOR_BYTES_MAX;
 use crate::value::{Value, Values};
 
 /// Returns one sheet as CSV, with the values of its cells and this sign between them.
+///
+/// # Errors
+///
+/// [`TooSparse`] if the cells are so far apart that the commas and line ends exceed their limit.
 pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, TooSparse> {
     write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }

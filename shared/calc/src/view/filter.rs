@@ -7,8 +7,8 @@ use std::sync::Arc;
 use foldhash::fast::FixedState;
 use rustidocs_sheet::plain::Origin;
 use rustidocs_sheet::{
-    Action, CellKey, Condition, Filter, InputContext, Line, OwnFilter, OwnFilters, Selection, Sheet, Typed,
-    format,
+    Action, CellKey, Condition, DimensionKey, Filter, InputContext, OwnFilter, OwnFilters, Selection, Sheet,
+    Typed, format,
 };
 use shared::limits::FILTER_CHOICES_MAX;
 
@@ -86,10 +86,10 @@ impl Values {
             }
             (Some(now), _) => now,
             (None, FilterChange::Toggle(selection)) => {
-                let Region { area, .. } = self.region(sheet, selection)?;
+                let Region { range, .. } = self.region(sheet, selection)?;
                 let col = |at| sheet.cols().at(at);
-                let cols = (col(area.first_col)?, col(area.last_col)?);
-                let header = sheet.rows().at(area.first_row)?;
+                let cols = (col(range.first_col)?, col(range.last_col)?);
+                let header = sheet.rows().at(range.first_row)?;
                 (Filter { header, cols, conditions: BTreeMap::new() }, true)
             }
             (None, _) => return None,
@@ -126,7 +126,7 @@ impl Values {
             let Some(line) = sheet.rows().at(*row) else { return false };
             if looked_up > LOOKED_UP_MAX {
                 // A wide table may be almost empty. Then it is faster to read the filled cells, once.
-                let rows = filled_rows.get_or_insert_with(|| -> HashSet<Line, FixedState> {
+                let rows = filled_rows.get_or_insert_with(|| -> HashSet<DimensionKey, FixedState> {
                     self.filled(sheet).filter(is_inside).map(|key| key.row).collect()
                 });
                 return rows.contains(&line);
@@ -141,22 +141,22 @@ impl Values {
     }
 
     /// Returns the rows that do not meet the conditions, sorted.
-    fn left_out(&self, sheet: &Sheet, filter: &Filter) -> Vec<Line> {
+    fn left_out(&self, sheet: &Sheet, filter: &Filter) -> Vec<DimensionKey> {
         let Some((_, cols)) = filter.place(sheet) else { return Vec::new() };
         // A condition beside the table has no button. There is one if its column was deleted, or if two
         // people made filters at the same time.
-        let is_inside = |col: Line| sheet.cols().position(col).is_some_and(|at| cols.contains(&at));
+        let is_inside = |col: DimensionKey| sheet.cols().position(col).is_some_and(|at| cols.contains(&at));
         let conditions = filter.conditions.iter().filter(|(col, _)| is_inside(**col));
-        let conditions: Vec<(Line, Test<'_>)> =
+        let conditions: Vec<(DimensionKey, Test<'_>)> =
             conditions.map(|(col, condition)| (*col, Test::of(condition))).collect();
         if conditions.is_empty() {
             return Vec::new();
         }
         let rows = self.rows_of_filter(sheet, filter).filter_map(|at| sheet.rows().at(at));
-        let meets = |row: Line| {
+        let meets = |row: DimensionKey| {
             conditions.iter().all(|(col, test)| test.holds(self, sheet, CellKey { row, col: *col }))
         };
-        let mut hidden: Vec<Line> = rows.filter(|row| !meets(*row)).collect();
+        let mut hidden: Vec<DimensionKey> = rows.filter(|row| !meets(*row)).collect();
         hidden.sort_unstable();
         hidden
     }
@@ -250,7 +250,7 @@ pub fn read_limit(text: &str, context: &InputContext) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use rustidocs_sheet::genesis::FIRST_SHEET;
-    use rustidocs_sheet::{Area, Axis, Position, SheetDocument};
+    use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument};
 
     use super::*;
 
@@ -268,7 +268,7 @@ mod tests {
         fn new() -> Fixture {
             let mut document = SheetDocument::new(1).unwrap();
             let table = "What\tPrice\tDay\ntea\t3\t2026-01-05\nmilk\t2\t2026-01-06\ntea\t4\t2026-01-07\nbread\t\t2026-01-08";
-            document.paste_text(FIRST_SHEET, Area::cell(at("A1")), table).unwrap();
+            document.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), table).unwrap();
             document.type_into(FIRST_SHEET, at("A7"), "below").unwrap();
             let mut fixture = Fixture { document, own: OwnFilters::new() };
             fixture.does(FilterChange::Toggle(Selection::cell(at("B2"))));
@@ -365,17 +365,17 @@ mod tests {
     fn nothing_reaches_rows_that_a_filter_leaves_out() {
         let mut fixture = Fixture::new();
         fixture.does(FilterChange::Set(0, Some(Condition::Values(["tea".to_owned()].into())), false));
-        let area = |from, to| Area::between(at(from), at(to));
+        let range = |from, to| CellRange::between(at(from), at(to));
         let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
-        let summary = Values::default().summary(sheet, area("B2", "B5")).unwrap();
+        let summary = Values::default().summary(sheet, range("B2", "B5")).unwrap();
         assert_eq!((summary.sum, summary.count), (7.0, 2));
-        let copied = fixture.document.copy(FIRST_SHEET, area("B2", "B5")).unwrap();
-        fixture.document.paste(FIRST_SHEET, Area::cell(at("E2")), &copied).unwrap();
+        let copied = fixture.document.copy(FIRST_SHEET, range("B2", "B5")).unwrap();
+        fixture.document.paste(FIRST_SHEET, CellRange::cell(at("E2")), &copied).unwrap();
         assert_eq!(["E2", "E3", "E4", "E5"].map(|cell| fixture.typed(cell)), ["3", "", "4", ""]);
-        fixture.document.continue_cells(FIRST_SHEET, area("E2", "E4"), area("E2", "E7"), false).unwrap();
+        fixture.document.autofill(FIRST_SHEET, range("E2", "E4"), range("E2", "E7"), false).unwrap();
         assert_eq!(["E3", "E5", "E6", "E7"].map(|cell| fixture.typed(cell)), ["", "", "5", "6"]);
-        fixture.document.clear(FIRST_SHEET, area("A2", "B5")).unwrap();
-        fixture.document.delete_lines(FIRST_SHEET, Axis::Row, 1, 4).unwrap();
+        fixture.document.clear(FIRST_SHEET, range("A2", "B5")).unwrap();
+        fixture.document.delete_dimension(FIRST_SHEET, Axis::Row, 1, 4).unwrap();
         fixture.does(FilterChange::ShowAll);
         assert_eq!(
             ["A1", "A2", "A3", "A5"].map(|cell| fixture.typed(cell)),

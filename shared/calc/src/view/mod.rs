@@ -2,24 +2,24 @@
 //!
 //! # Layout
 //!
-//! - [`look`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
+//! - [`rendered`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
 //! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
 //! - [`chart`]: pictures.
 //! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
-//! - [`choices`]: lists from which people choose the content of cells.
+//! - [`validation`]: lists from which people choose the content of cells.
 //! - `fit`: the longest texts of a column. [`region`]: the table around a cell.
 //! - [`sort`]: its rows in order. [`filter`]: its rows that meet conditions.
 
 pub mod chart;
-pub mod choices;
 pub mod clipboard;
 mod conditions;
 pub mod export;
 pub mod filter;
 mod fit;
-pub mod look;
 pub mod region;
+pub mod rendered;
 pub mod search;
 pub mod sort;
 pub mod summary;
 pub mod tools;
+pub mod validation;

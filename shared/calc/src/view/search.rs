@@ -120,8 +120,8 @@ mod tests {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = ["A1", "A2", "A3", "A4", "B5"].map(|name| (at(name), "oak"));
         document.type_all(FIRST_SHEET, &cells).unwrap();
-        document.hide_lines(FIRST_SHEET, Axis::Row, 1, 1, true).unwrap();
-        document.hide_lines(FIRST_SHEET, Axis::Col, 1, 1, true).unwrap();
+        document.hide_dimension(FIRST_SHEET, Axis::Row, 1, 1, true).unwrap();
+        document.hide_dimension(FIRST_SHEET, Axis::Col, 1, 1, true).unwrap();
         let (header, col) = (0, 0);
         let filter = Filter { header, cols: (col, col), conditions: Default::default() };
         document.filter_for_all(FIRST_SHEET, Some(&filter), &[2]).unwrap();

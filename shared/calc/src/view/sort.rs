@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 
 use icu_collator::options::{CollatorOptions, Strength};
 use icu_collator::{Collator, CollatorBorrowed};
-use rustidocs_sheet::{Area, Locale, Sheet};
+use rustidocs_sheet::{CellRange, Locale, Sheet};
 
 use crate::value::{Value, Values};
 
@@ -57,15 +57,15 @@ fn rank(value: &Value) -> u8 {
 }
 
 impl Values {
-    /// Returns the positions of the rows of an area in their new order. The first key is the most important.
-    pub fn sorted_rows(&self, sheet: &Sheet, area: Area, keys: &[SortKey]) -> Vec<usize> {
+    /// Returns the positions of the rows of a range in their new order. The first key is the most important.
+    pub fn sorted_rows(&self, sheet: &Sheet, range: CellRange, keys: &[SortKey]) -> Vec<usize> {
         let order = ValueOrder::of(sheet.locale());
         let value = |row, key: &SortKey| {
             sheet.key_at(row, key.col).map_or(Value::Nothing, |cell| self.of(sheet, cell))
         };
         let values = |row| keys.iter().map(|key| value(row, key)).collect();
         let mut rows: Vec<(usize, Vec<Value>)> =
-            (area.first_row..=area.last_row).map(|row| (row, values(row))).collect();
+            (range.first_row..=range.last_row).map(|row| (row, values(row))).collect();
         let compare = |key: &SortKey, one: &Value, other: &Value| {
             let ordering = order.compare(one, other);
             let is_empty = *one == Value::Nothing || *other == Value::Nothing;
@@ -103,7 +103,7 @@ mod tests {
     /// Ana's and Ben's copies of a sheet with these rows.
     fn people(rows: &[&str]) -> [SheetDocument; 2] {
         let mut ana = SheetDocument::new(1).unwrap();
-        ana.paste_text(FIRST_SHEET, Area::cell(at("A1")), &rows.join("\n")).unwrap();
+        ana.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), &rows.join("\n")).unwrap();
         let ben = SheetDocument::load(2, &ana.document().encode_since(&Default::default()).unwrap()).unwrap();
         [ana, ben]
     }
@@ -116,7 +116,7 @@ mod tests {
             cols.iter().map(|(col, descending)| SortKey { col: *col, descending: *descending }).collect();
         let data = region.data().unwrap();
         let order = Values::default().sorted_rows(sheet, data, &keys);
-        document.arrange_rows(FIRST_SHEET, data, &order).unwrap();
+        document.sort_rows(FIRST_SHEET, data, &order).unwrap();
     }
 
     fn exchange([ana, ben]: &mut [SheetDocument; 2]) {
@@ -132,11 +132,11 @@ mod tests {
         for (row, text) in typed_in.iter().enumerate() {
             document.type_into(FIRST_SHEET, Position { row, col: 0 }, text).unwrap();
         }
-        let area = Area::between(at("A1"), at("A10"));
+        let range = CellRange::between(at("A1"), at("A10"));
         let mut sorted = |country: &str, descending| {
             document.set_input_context(InputContext { locale: Locale::named(country), year: None });
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-            let rows = Values::default().sorted_rows(sheet, area, &[SortKey { col: 0, descending }]);
+            let rows = Values::default().sorted_rows(sheet, range, &[SortKey { col: 0, descending }]);
             rows.into_iter().map(|row| typed_in[row]).collect::<Vec<_>>().join(" ")
         };
         assert_eq!(sorted("de_DE", false), "9 10 #x apple Apple Ärger Öl zebra TRUE ");
@@ -189,7 +189,7 @@ mod tests {
         let mut both = people(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
         sort(&mut both[0], "A1", &[(0, false)]);
         both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();
-        both[1].insert_lines(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
+        both[1].insert_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
         both[1].type_into(FIRST_SHEET, at("A3"), "Dan").unwrap();
         exchange(&mut both);
         for document in &both {
@@ -209,9 +209,9 @@ mod tests {
             document.type_into(FIRST_SHEET, at(cell), formula).unwrap();
         }
         // Within the range, then out of it.
-        document.move_lines(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();
+        document.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();
         assert_eq!(typed(&document, "A1 A2 A3 B1 B2"), "2 1 3 =SUM(A1:A3) =A2");
-        document.move_lines(FIRST_SHEET, Axis::Row, 2, 1, 5).unwrap();
+        document.move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 5).unwrap();
         assert_eq!(typed(&document, "A3 A4 A5 B1 B2"), "4 5 3 =SUM(A1:A2) =A2");
     }
 }

@@ -1,6 +1,6 @@
 //! Sum, average and count of the numbers in selected cells.
 
-use rustidocs_sheet::{Area, Cell, CellKey, Sheet};
+use rustidocs_sheet::{Cell, CellKey, CellRange, Sheet};
 
 use crate::value::{Value, Values};
 
@@ -36,16 +36,16 @@ impl Values {
         }
     }
 
-    /// Sums up the numbers in an area, row by row, without rows that a filter leaves out. Returns `None` if
+    /// Sums up the numbers in a range, row by row, without rows that a filter leaves out. Returns `None` if
     /// there are none, or too many cells.
-    pub fn summary(&self, sheet: &Sheet, area: Area) -> Option<Summary> {
+    pub fn summary(&self, sheet: &Sheet, range: CellRange) -> Option<Summary> {
         let number = |key: CellKey| self.number(sheet, key).filter(|_| !sheet.rows().is_filtered(key.row));
-        let numbers: Vec<f64> = if area.cells() <= SUMMED_CELLS_MAX {
-            let cells = area.positions().filter_map(|at| sheet.key_at(at.row, at.col));
+        let numbers: Vec<f64> = if range.cells() <= SUMMED_CELLS_MAX {
+            let cells = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
             cells.filter_map(number).collect()
         } else {
             // A larger selection, such as whole columns: only filled cells are read, in the same order.
-            let place = |key: CellKey| sheet.position(key).filter(|at| area.contains(*at)).zip(Some(key));
+            let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at)).zip(Some(key));
             let mut inside: Vec<_> =
                 self.filled(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
             if inside.len() > SUMMED_CELLS_MAX {
@@ -86,11 +86,11 @@ mod tests {
         let at = |row| Position { row, col: 1 };
         document.type_all(FIRST_SHEET, &cells.map(|(row, text)| (at(row), text))).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        let summary = |last| Values::default().summary(sheet, Area::between(at(0), at(last)));
+        let summary = |last| Values::default().summary(sheet, CellRange::between(at(0), at(last)));
         let both = Some(Summary { sum: 2.5, count: 2 });
         assert_eq!([summary(3), summary((1 << 20) - 1)], [both, both]);
         assert_eq!(summary(5).map(|summary| summary.average()), Some(1.25));
-        assert_eq!(Values::default().summary(sheet, Area::cell(at(1))), None);
+        assert_eq!(Values::default().summary(sheet, CellRange::cell(at(1))), None);
         assert_eq!((sum(&[0.1, 0.2, -0.3]), sum(&[0.1, 0.2])), (0.0, 0.1 + 0.2));
     }
 }

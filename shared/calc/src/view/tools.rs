@@ -4,11 +4,12 @@ use rustidocs_sheet::format::choices::{Choice, with_decimals};
 use rustidocs_sheet::style::{Align, VerticalAlign};
 use rustidocs_sheet::{Position, Sheet};
 use serde::Serialize;
+use ts_rs::TS;
 
 use crate::value::{Value, Values};
 
 /// How the active cell looks, and what the buttons of a toolbar do next.
-#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
 pub struct Tools {
     /// Bold letters.
     pub bold: bool,

@@ -37,6 +37,11 @@ impl Catalog {
 
     /// Creates a document and lists it. Returns `None` if the id is in use. The id of a deleted document can
     /// be used again.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
+    /// the cluster cannot be reached or refuses a command.
     pub async fn create(
         &self,
         id: &DocumentId,
@@ -62,12 +67,20 @@ impl Catalog {
     }
 
     /// Reads the metadata of a document.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn find(&self, id: &DocumentId) -> Result<Found, ClientError> {
         let answer = self.client.call(Command::new("HGETALL").key(id.meta_key())).await?;
         Ok(Found::read(id, answer))
     }
 
     /// Lists at most `limit` documents of a workspace from `offset` on, the last changed first.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn list(&self, workspace: &str, offset: usize, limit: usize) -> Result<Vec<Meta>, ClientError> {
         let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
             return Ok(Vec::new());
@@ -131,6 +144,11 @@ impl Catalog {
     }
 
     /// Gives a document a new title.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
+    /// the cluster cannot be reached or refuses a command.
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
         self.client.check_settings(&id.meta_key()).await?;
         let rename = Command::new("HSET").key(id.meta_key()).arg("title").arg(title).idempotent();
@@ -139,6 +157,11 @@ impl Catalog {
 
     /// Deletes a document, and remembers this for a while. So clients that still have the document open do
     /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses a command. The document may then be
+    /// deleted but still in the list of its workspace.
     pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
         let content = [
             id.snapshot_key(),
@@ -150,7 +173,10 @@ impl Catalog {
             id.lease_key(),
             id.links_key(),
         ];
-        let delete = content.iter().fold(Command::new("DEL"), |command, key| command.key(key));
+        let delete = content
+            .iter()
+            .chain(&id.receipt_keys())
+            .fold(Command::new("DEL"), |command, key| command.key(key));
         let meta = id.meta_key();
         let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
         let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
@@ -178,6 +204,10 @@ impl Catalog {
     }
 
     /// Adds a document to the list of its workspace, or updates its time there.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
     pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
         let list = Command::new("ZADD")
             .key(workspace_key(workspace))

@@ -1,5 +1,7 @@
 //! The guarded document, which checks every update before the merge engine gets it.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
 use shared::protocol::state_vector::{ClientId, StateVector};
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, ReadTxn, TransactionMut};
@@ -65,6 +67,11 @@ impl Document {
     }
 
     /// Loads a document from a snapshot, which must be complete.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
+    /// snapshot is incomplete or the merge engine fails.
     pub fn load(kind: Kind, client: ClientId, snapshot: &[u8]) -> Result<Document, BadUpdate> {
         let mut document = Document::new(kind, client);
         let applied = document.apply_within(snapshot, Bounds::DOCUMENT)?;
@@ -85,8 +92,12 @@ impl Document {
         self.client
     }
 
-    /// Applies a published update. After an error the document is unchanged, unless it [is
-    /// broken](Document::is_broken).
+    /// Applies a published update.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the update is malformed, exceeds a limit, or must wait while too many others do. The
+    /// document is then unchanged, unless it [is broken](Document::is_broken).
     pub fn apply(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
         self.apply_within(update, Bounds::MESSAGE)
     }
@@ -101,6 +112,11 @@ impl Document {
     ///
     /// An update that [waits](Applied::Waits) is not kept and must not be published, because nobody can tell
     /// yet if it fits. Its author must send it again.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate::Misplaced`] and [`BadUpdate::OutsideSheets`] as described above. Also if the update is
+    /// malformed or exceeds a limit, or if the document is broken.
     pub fn accept(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
         self.apply_within(update, Bounds::UNPUBLISHED)
     }
@@ -108,16 +124,28 @@ impl Document {
     /// Like [`Document::apply`], but also returns the new part of the update, or `None` if nothing was new. A
     /// peer's answer to a state vector repeats all deletions of the document, and only the new part is worth
     /// relaying.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Document::apply`].
     pub fn apply_for_news(&mut self, update: &[u8]) -> Result<(Applied, Option<Vec<u8>>), BadUpdate> {
         self.apply_for_news_within(update, Bounds::MESSAGE)
     }
 
     /// Combines [`Document::accept`] and [`Document::apply_for_news`].
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Document::accept`].
     pub fn accept_for_news(&mut self, update: &[u8]) -> Result<(Applied, Option<Vec<u8>>), BadUpdate> {
         self.apply_for_news_within(update, Bounds::UNPUBLISHED)
     }
 
     /// Merges a document that another service has saved. Returns the new part as an update.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Document::apply`], but with the limits of a whole document.
     pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, BadUpdate> {
         Ok(self.apply_for_news_within(snapshot, Bounds::DOCUMENT)?.1)
     }
@@ -140,12 +168,20 @@ impl Document {
     }
 
     /// Applies many updates in one transaction, as a window does once per frame. Returns the result of each.
+    ///
+    /// # Errors
+    ///
+    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
     pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
         self.apply_all_within(updates, Bounds::MESSAGE)
     }
 
     /// Like [`Document::apply_all`], but for a log or other updates that are in memory anyway. All updates
     /// that must wait are kept, without a limit.
+    ///
+    /// # Errors
+    ///
+    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
     pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
         self.apply_all_within(updates, Bounds { waits: Waits::KeepAll, ..Bounds::MESSAGE })
     }
@@ -192,6 +228,10 @@ impl Document {
     }
 
     /// Returns the update that a peer with the state vector `known` lacks.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
     pub fn encode_since(&self, known: &StateVector) -> Result<Vec<u8>, Broken> {
         self.usable()?;
         let known = yrs::StateVector::decode_v1(&known.encode()).map_err(|_| Broken)?;
@@ -200,6 +240,10 @@ impl Document {
 
     /// Returns the whole document as one update. It is decoded again first, so that it can certainly be
     /// loaded.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or the snapshot could not be loaded again.
     pub fn snapshot(&self) -> Result<Vec<u8>, Broken> {
         let snapshot = self.encode_since(&StateVector::new())?;
         let walked = Update::walk(&snapshot, Bounds::DOCUMENT).map_err(|_| Broken)?;
@@ -237,6 +281,11 @@ impl Document {
     }
 
     /// Changes the document by a local edit. Returns the update to publish, if something changed.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during the edit. A panic in `change` breaks it
+    /// too.
     pub fn edit<T>(
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
@@ -253,6 +302,10 @@ impl Document {
 
     /// Applies an update that is part of a local edit. Updates that wait for it go on waiting until the next
     /// one arrives, so that nothing else changes in the middle of the edit.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Document::apply`].
     pub fn apply_own(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
         let mut decoded = Vec::new();
         self.admit(update, &mut { Bounds::MESSAGE }, &mut decoded)?;
@@ -288,6 +341,33 @@ impl Document {
     pub fn read<T>(&self, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, Broken> {
         self.usable()?;
         engine::read(&self.doc, look)
+    }
+
+    /// Returns a hash of all edits and deletions. Replicas with the same content have the same one. It takes
+    /// time in proportion to the document.
+    ///
+    /// # Errors
+    ///
+    /// The document is broken.
+    pub fn revision(&self) -> Result<u64, Broken> {
+        self.read(|txn| {
+            let yrs::Snapshot { delete_set, state_map } = txn.snapshot();
+            let known = state_map.iter().map(|(client, clock)| (client.get(), None, *clock));
+            // Replicas split their deleted ranges in different places, so adjacent ones are joined.
+            let deleted = delete_set.iter().map(|(client, ranges)| {
+                ranges.iter().map(|range| (client.get(), Some(range.start), range.end)).collect::<Vec<_>>()
+            });
+            let mut parts: Vec<_> = known.chain(deleted.flatten()).collect();
+            parts.sort_unstable();
+            parts.dedup_by(|next, last| {
+                let is_adjacent = next.0 == last.0 && last.1.is_some() && next.1 == Some(last.2);
+                if is_adjacent {
+                    last.2 = next.2;
+                }
+                is_adjacent
+            });
+            BuildHasherDefault::<DefaultHasher>::default().hash_one(parts)
+        })
     }
 
     /// The document of the merge engine, for observers. Edits go through [`Document::edit`], so that the

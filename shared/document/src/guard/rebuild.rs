@@ -17,7 +17,12 @@ pub struct Rebuilt {
 }
 
 /// Loads `snapshot` and applies `updates` in order, without those that break the document. Updates that are
-/// only refused are no culprits. Fails only if the snapshot cannot be loaded.
+/// only refused are no culprits.
+///
+/// # Errors
+///
+/// [`BadUpdate`] if the snapshot cannot be loaded. [`BadUpdate::Engine`] if the result gives no valid
+/// snapshot and no update is to blame.
 pub fn rebuild(
     kind: Kind,
     client: ClientId,

@@ -37,17 +37,30 @@ pub struct TextChange {
 
 impl TextDocument {
     /// Makes an empty text. For `client`, see [`Document::new`].
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextDocument, Broken> {
         TextDocument::of(Document::new(Kind::Text, client))
     }
 
     /// Loads a text from a snapshot.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
+    /// snapshot is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<TextDocument, BadUpdate> {
         let document = Document::load(Kind::Text, client, snapshot)?;
         TextDocument::of(document).map_err(|Broken| BadUpdate::Engine)
     }
 
     /// Makes a text from a document of kind text.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or a transaction on it is still open.
     pub fn of(document: Document) -> Result<TextDocument, Broken> {
         let (content, meta) = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| Broken)?;
@@ -71,6 +84,10 @@ impl TextDocument {
 
     /// Returns the document's text if another program keeps it outside of `content`, for example as rich text
     /// or maps. Edits made here would then create a second text beside it.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or its encoded state cannot be read back.
     pub fn elsewhere(&self) -> Result<Option<String>, Broken> {
         if self.document.others() == 0 {
             return Ok(None);
@@ -81,6 +98,10 @@ impl TextDocument {
 
     /// Deletes `deleted` scalars at `at` and inserts a text there. Positions after the end are moved to the
     /// end. Returns the update to publish, if something changed. `now_ms` groups edits into steps of undo.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn splice(
         &mut self,
         at: usize,
@@ -122,6 +143,10 @@ impl TextDocument {
 
     /// Applies updates of others in one transaction. Returns the steps for the visible text, and the result
     /// of each update.
+    ///
+    /// # Errors
+    ///
+    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
     pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Delta>, Vec<Result<Applied, BadUpdate>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
@@ -132,11 +157,19 @@ impl TextDocument {
     }
 
     /// Undoes the last step of the user's own edits.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn undo(&mut self) -> Result<Option<TextChange>, Broken> {
         self.go(Direction::Undo)
     }
 
     /// Redoes the last undone step.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn redo(&mut self) -> Result<Option<TextChange>, Broken> {
         self.go(Direction::Redo)
     }
@@ -157,6 +190,10 @@ impl TextDocument {
     }
 
     /// Makes the anchor of a position.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
     pub fn anchor(&self, at: usize, side: Side) -> Result<Anchor, Broken> {
         let unit = self.visible.utf16_of(at) as u32;
         self.document.read(|txn| Anchor::at(&self.content, txn, unit, side))
@@ -175,6 +212,10 @@ impl TextDocument {
     }
 
     /// Sets a text in `meta`. Returns the update to publish.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn set_meta(&mut self, key: &str, value: &str) -> Result<Option<Vec<u8>>, Broken> {
         let meta = &self.meta;
         let outcome = self.document.edit(|txn| {

@@ -10,6 +10,7 @@
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
 //! - `observed`: changes that the merge engine reports, and their conversion to deltas.
+//! - `long_text` (feature `testing`): a long text, as many people would have typed it.
 
 pub mod anchor;
 pub mod contents;
@@ -38,6 +39,10 @@ pub const EMBED: char = '\u{FFFC}';
 
 /// Returns a document as plain text, for a file or a readable snapshot. This is the text of `content`, or
 /// [`Contents::text`] if other programs have written more.
+///
+/// # Errors
+///
+/// [`Broken`] if the document is broken, or its encoded state cannot be read back.
 pub fn plain(document: &Document) -> Result<String, Broken> {
     if let Some(contents) = contents(document)? {
         return Ok(contents.text());
@@ -46,11 +51,19 @@ pub fn plain(document: &Document) -> Result<String, Broken> {
 }
 
 /// Returns only the text of `content`.
+///
+/// # Errors
+///
+/// [`Broken`] if the document is broken, or the merge engine fails while reading it.
 pub fn letters(document: &Document) -> Result<String, Broken> {
     document.read(|txn| txn.get_text(CONTENT).map(|text| text.get_string(txn)).unwrap_or_default())
 }
 
 /// Returns the contents of a document that has more than a text in `content`.
+///
+/// # Errors
+///
+/// [`Broken`] if the document is broken, or its encoded state cannot be read back.
 pub fn contents(document: &Document) -> Result<Option<Contents>, Broken> {
     if document.others() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
 }

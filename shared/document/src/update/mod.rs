@@ -196,6 +196,10 @@ impl UpdateFacts {
 }
 
 /// Checks an update of a client without a document. This takes a few hundred nanoseconds for a keystroke.
+///
+/// # Errors
+///
+/// [`BadUpdate`] if the update is malformed or exceeds the limits of a message. The variant names the fault.
 pub fn validate(update: &[u8]) -> Result<UpdateFacts, BadUpdate> {
     Ok(Update::walk(update, Bounds::MESSAGE)?.facts())
 }

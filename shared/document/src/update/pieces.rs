@@ -2,10 +2,10 @@
 //! or a week of offline edits. No piece builds on a later one, so a client that applies them in order never
 //! has to keep one for later.
 
-use std::collections::HashMap;
 use std::ops::Range;
 
 use bytes::Bytes;
+use foldhash::{HashMap, HashMapExt};
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;

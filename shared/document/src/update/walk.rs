@@ -115,6 +115,10 @@ pub struct Update<'a> {
 impl<'a> Update<'a> {
     /// Parses an update. Every count is checked against the number of remaining bytes before memory is
     /// allocated for it.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the update is malformed or exceeds `bounds`. The variant names the fault.
     pub fn walk(bytes: &'a [u8], bounds: Bounds) -> Result<Update<'a>, BadUpdate> {
         Ok(Walk::through(bytes, bounds, Keep::All)?.update)
     }

@@ -1,18 +1,18 @@
 //! Charts in both directions (ECMA-376 part 1, DrawingML).
 //!
-//! A chart of ours draws one area of its own sheet. In a file, each series has cells of its own. So a chart
-//! is read only if some area gives the same series: otherwise it would show other numbers.
+//! A chart of ours draws one range of its own sheet. In a file, each series has cells of its own. So a chart
+//! is read only if some range gives the same series: otherwise it would show other numbers.
 
 use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{Chart, ChartLegendPosition, ChartType, Worksheet};
 use rustidocs_sheet::address::column_name;
-use rustidocs_sheet::book::{BookCell, BookChart, BookSheet};
 use rustidocs_sheet::formula::scan::{Piece, scan};
-use rustidocs_sheet::{Area, Axis, ChartKind, DataLayout, Position, Typed};
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
+use rustidocs_sheet::{Axis, CellRange, ChartKind, DataLayout, Position, Typed};
 use shared::limits::{CHART_SERIES_MAX, SHEET_CHARTS_MAX};
 
-use super::address::{areas, corners};
+use super::address::{corners, ranges};
 use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS};
 use crate::FileError;
 use crate::element::Element;
@@ -28,21 +28,29 @@ const JOINER: char = '\u{2060}';
 /// The cells of one series.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Series {
-    name: Option<Area>,
+    name: Option<CellRange>,
     /// Names of its points, or their horizontal coordinates.
-    points: Option<Area>,
-    values: Area,
+    points: Option<CellRange>,
+    values: CellRange,
 }
 
-/// Returns the series in one row or column of an area.
-fn series(data: Area, layout: DataLayout, line: usize) -> Series {
+/// Returns the series in one row or column of a range.
+fn series(data: CellRange, layout: DataLayout, line: usize) -> Series {
     let DataLayout { header_row, header_col, series_in_rows } = layout;
-    let Area { first_row, first_col, .. } = data;
-    let in_row =
-        |row| Area { first_row: row, last_row: row, first_col: first_col + usize::from(header_col), ..data };
-    let in_col =
-        |col| Area { first_col: col, last_col: col, first_row: first_row + usize::from(header_row), ..data };
-    let cell = |row, col| Area::cell(Position { row, col });
+    let CellRange { first_row, first_col, .. } = data;
+    let in_row = |row| CellRange {
+        first_row: row,
+        last_row: row,
+        first_col: first_col + usize::from(header_col),
+        ..data
+    };
+    let in_col = |col| CellRange {
+        first_col: col,
+        last_col: col,
+        first_row: first_row + usize::from(header_row),
+        ..data
+    };
+    let cell = |row, col| CellRange::cell(Position { row, col });
     if series_in_rows {
         let name = header_col.then(|| cell(line, first_col));
         Series { name, points: header_row.then(|| in_row(first_row)), values: in_row(line) }
@@ -53,18 +61,18 @@ fn series(data: Area, layout: DataLayout, line: usize) -> Series {
 }
 
 /// Returns the rows or columns that are drawn as series: those with numbers.
-fn drawn(sheet: &BookSheet, data: Area, layout: DataLayout) -> BTreeSet<usize> {
+fn drawn(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> BTreeSet<usize> {
     let first_row = data.first_row + usize::from(layout.header_row);
-    let values = Area { first_row, first_col: data.first_col + usize::from(layout.header_col), ..data };
+    let values = CellRange { first_row, first_col: data.first_col + usize::from(layout.header_col), ..data };
     // Many files do not have the values of their formulas.
-    let is_number = |cell: &&BookCell| matches!(cell.value, Typed::Number(..) | Typed::Nothing);
+    let is_number = |cell: &&ImportedCell| matches!(cell.value, Typed::Number(..) | Typed::Nothing);
     let numbers =
         sheet.cells.iter().filter(is_number).filter(|cell| values.contains((cell.at.row, cell.at.col)));
     numbers.map(|cell| if layout.series_in_rows { cell.at.row } else { cell.at.col }).collect()
 }
 
 /// Writes the charts of a sheet.
-pub(super) fn write(out: &mut Worksheet, sheet: &BookSheet, losses: &mut Losses) {
+pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Losses) {
     for ours in &sheet.charts {
         let (row, col) = (ours.at.row as u32, ours.at.col as u16);
         let is_written = chart(sheet, ours).is_some_and(|theirs| out.insert_chart(row, col, &theirs).is_ok());
@@ -72,11 +80,12 @@ pub(super) fn write(out: &mut Worksheet, sheet: &BookSheet, losses: &mut Losses)
     }
 }
 
-fn chart(sheet: &BookSheet, ours: &BookChart) -> Option<Chart> {
-    // Empty points at the end are not drawn here. The area may be whole columns.
-    let filled = sheet.cells.iter().map(|cell| Area::cell(cell.at)).filter(|cell| ours.data.touches(cell));
-    let Area { last_row, last_col, .. } = filled.reduce(|one, other| one.and(&other))?;
-    let data = Area { last_row, last_col, ..ours.data };
+fn chart(sheet: &ImportedSheet, ours: &ImportedChart) -> Option<Chart> {
+    // Empty points at the end are not drawn here. The range may be whole columns.
+    let filled =
+        sheet.cells.iter().map(|cell| CellRange::cell(cell.at)).filter(|cell| ours.data.touches(cell));
+    let CellRange { last_row, last_col, .. } = filled.reduce(|one, other| one.and(&other))?;
+    let data = CellRange { last_row, last_col, ..ours.data };
     let lines = drawn(sheet, data, ours.layout);
     let is_pie = ours.kind == ChartKind::Pie;
     if lines.len() > CHART_SERIES_MAX && !is_pie {
@@ -89,18 +98,18 @@ fn chart(sheet: &BookSheet, ours: &BookChart) -> Option<Chart> {
         ChartKind::Pie => ChartType::Pie,
         ChartKind::Scatter => ChartType::Scatter,
     });
-    let range = |area| {
-        let (first_row, first_col, last_row, last_col) = corners(area);
+    let cells_of = |range| {
+        let (first_row, first_col, last_row, last_col) = corners(range);
         (&*sheet.name, first_row, first_col, last_row, last_col)
     };
     for line in lines.iter().take(if is_pie { 1 } else { lines.len() }) {
         let Series { name, points, values } = series(data, ours.layout, *line);
-        let theirs = chart.add_series().set_values(range(values));
+        let theirs = chart.add_series().set_values(cells_of(values));
         if let Some(points) = points {
-            theirs.set_categories(range(points));
+            theirs.set_categories(cells_of(points));
         }
         match name {
-            Some(name) => theirs.set_name(range(name)),
+            Some(name) => theirs.set_name(cells_of(name)),
             None if ours.layout.series_in_rows => theirs.set_name(&(line + 1).to_string()),
             None => theirs.set_name(&column_name(*line)),
         };
@@ -124,9 +133,9 @@ fn chart(sheet: &BookSheet, ours: &BookChart) -> Option<Chart> {
 pub(super) fn read(
     package: &mut Package<'_>,
     part: &str,
-    sheet: &BookSheet,
+    sheet: &ImportedSheet,
     losses: &mut Losses,
-) -> Result<Vec<BookChart>, FileError> {
+) -> Result<Vec<ImportedChart>, FileError> {
     let mut found = Vec::new();
     for drawing in package.relations(part)?.iter().filter(|relation| relation.kind == "drawing") {
         let (relations, mut placed) = (package.relations(&drawing.target)?, Vec::new());
@@ -147,7 +156,11 @@ pub(super) fn read(
     Ok(found)
 }
 
-fn read_chart(theirs: &Element, sheet: &BookSheet, (at, size): (Position, [u32; 2])) -> Option<BookChart> {
+fn read_chart(
+    theirs: &Element,
+    sheet: &ImportedSheet,
+    (at, size): (Position, [u32; 2]),
+) -> Option<ImportedChart> {
     let mut plots = theirs.child("plotArea")?.children.iter().filter(|plot| plot.name().ends_with("Chart"));
     let plot = plots.next().filter(|_| plots.next().is_none())?;
     let kind = match plot.name() {
@@ -183,7 +196,7 @@ fn read_chart(theirs: &Element, sheet: &BookSheet, (at, size): (Position, [u32; 
         all.iter().all(|one| *one == series(data, *layout, line(one)) && one.points != Some(one.values))
             && drawn(sheet, data, *layout).is_subset(&all.iter().map(line).collect())
     })?;
-    Some(BookChart {
+    Some(ImportedChart {
         kind,
         title: theirs.child("title").map(title).unwrap_or_default(),
         data,
@@ -200,12 +213,12 @@ fn title(title: &Element) -> String {
 }
 
 /// Returns `None` if the series has cells of another sheet, or numbers that are in no cells.
-fn read_series(theirs: &Element, sheet: &BookSheet) -> Option<Series> {
+fn read_series(theirs: &Element, sheet: &ImportedSheet) -> Option<Series> {
     let cells = |part: &Element| match &scan(&part.texts("f")).ok()?[..] {
         [Piece::Reference { sheet: Some(name), typed, .. }]
             if name.to_lowercase() == sheet.name.to_lowercase() =>
         {
-            areas(typed.rsplit('!').next()?).pop()
+            ranges(typed.rsplit('!').next()?).pop()
         }
         _ => None,
     };
@@ -218,7 +231,7 @@ fn read_series(theirs: &Element, sheet: &BookSheet) -> Option<Series> {
 }
 
 /// Returns the first cell and the size of a chart.
-fn place(anchor: &Element, sheet: &BookSheet) -> Option<(Position, [u32; 2])> {
+fn place(anchor: &Element, sheet: &ImportedSheet) -> Option<(Position, [u32; 2])> {
     let along = |axis: Axis, [line, offset, extent]: [&str; 3]| {
         let corner = |name| {
             let value = |part| anchor.child(name)?.child(part)?.text.trim().parse::<f64>().ok();
@@ -238,7 +251,7 @@ fn place(anchor: &Element, sheet: &BookSheet) -> Option<(Position, [u32; 2])> {
 }
 
 /// Returns the distance of a line from the first one, in the pixels of other programs.
-fn pixels_before(sheet: &BookSheet, axis: Axis, line: usize) -> f64 {
+fn pixels_before(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
     let (usual, scale) = match axis {
         Axis::Row => (20.0, 96.0 / 72.0 / POINT_PIXELS),
         Axis::Col => (64.0, THEIR_DIGIT_PIXELS / DIGIT_PIXELS),

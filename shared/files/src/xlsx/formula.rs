@@ -45,9 +45,10 @@ pub(super) fn unquoted(formula: &str) -> Option<String> {
 }
 
 /// Returns the names that stand for several cells, in capitals.
-pub(super) fn names_of_areas(names: &[(String, String)]) -> BTreeSet<String> {
-    let has_area = |formula| tokens(formula, &BTreeSet::new()).iter().any(|it| matches!(it, Token::Area));
-    names.iter().filter(|(_, formula)| has_area(formula)).map(|(name, _)| name.to_uppercase()).collect()
+pub(super) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
+    let has_range =
+        |formula| tokens(formula, &BTreeSet::new()).iter().any(|it| matches!(it, Token::CellRange));
+    names.iter().filter(|(_, formula)| has_range(formula)).map(|(name, _)| name.to_uppercase()).collect()
 }
 
 /// Longest formula in a file, code units of UTF-16. Excel refuses a file with a longer one.
@@ -60,30 +61,30 @@ pub(super) fn can_be_written(formula: &str) -> bool {
         && !["LET(", "LAMBDA("].iter().any(|function| upper.contains(function))
 }
 
-/// Returns true if a formula computes with each cell of an area, such as `=SUM(A1:A3*2)`. In a file, such a
-/// formula is an array formula. Otherwise other programs take only one cell of the area. `areas` are the
-/// names of areas, in capitals.
-pub(super) fn is_array(formula: &str, areas: &BTreeSet<String>) -> bool {
+/// Returns true if a formula computes with each cell of a range, such as `=SUM(A1:A3*2)`. In a file, such a
+/// formula is an array formula. Otherwise other programs take only one cell of the range. `ranges` are the
+/// names of ranges, in capitals.
+pub(super) fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
     let upper = formula.to_uppercase();
-    let tokens = tokens(&upper, areas);
+    let tokens = tokens(&upper, ranges);
     let is_operator = |at: usize| matches!(tokens.get(at), Some(Token::Operator)) && at > 0;
     let mut calls: Vec<Call<'_>> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
         if let (Token::Comma | Token::Close, Some(call)) = (token, calls.last_mut()) {
             // Without a row or a column, this function gives all of them.
             let is_all = matches!(tokens[..at], [.., Token::Comma] | [.., Token::Comma, Token::Zero]);
-            call.gives_area |= call.function == "INDEX" && is_all;
+            call.gives_range |= call.function == "INDEX" && is_all;
             call.place += 1;
         }
-        // The first token of an area that ends here.
+        // The first token of a range that ends here.
         let start = match token {
             Token::Open(function) => {
-                let gives_area = matches!(*function, "OFFSET" | "INDIRECT");
-                calls.push(Call { function, start: at, place: 0, gives_area });
+                let gives_range = matches!(*function, "OFFSET" | "INDIRECT");
+                calls.push(Call { function, start: at, place: 0, gives_range });
                 None
             }
-            Token::Close => calls.pop().filter(|call| call.gives_area).map(|call| call.start),
-            Token::Area => Some(at),
+            Token::Close => calls.pop().filter(|call| call.gives_range).map(|call| call.start),
+            Token::CellRange => Some(at),
             Token::Comma | Token::Operator | Token::Zero | Token::Other => None,
         };
         let Some(start) = start else { continue };
@@ -106,7 +107,7 @@ struct Call<'a> {
     /// Position of its current argument.
     place: usize,
     /// True if its result may be several cells.
-    gives_area: bool,
+    gives_range: bool,
 }
 
 /// A part of a formula.
@@ -117,18 +118,18 @@ enum Token<'a> {
     Comma,
     Operator,
     /// A reference to several cells, or a name for them.
-    Area,
+    CellRange,
     Zero,
     Other,
 }
 
-fn tokens<'a>(formula: &'a str, areas: &BTreeSet<String>) -> Vec<Token<'a>> {
+fn tokens<'a>(formula: &'a str, ranges: &BTreeSet<String>) -> Vec<Token<'a>> {
     let mut tokens = Vec::new();
     for piece in scan(formula).unwrap_or_default() {
         let text = match piece {
             Piece::Text(text) => text,
             Piece::Reference { target, .. } => {
-                tokens.push(if target.last.is_some() { Token::Area } else { Token::Other });
+                tokens.push(if target.last.is_some() { Token::CellRange } else { Token::Other });
                 continue;
             }
         };
@@ -140,7 +141,7 @@ fn tokens<'a>(formula: &'a str, areas: &BTreeSet<String>) -> Vec<Token<'a>> {
             if !word.is_empty() && sign != "(" {
                 tokens.push(match word {
                     "0" => Token::Zero,
-                    name if areas.contains(name) => Token::Area,
+                    name if ranges.contains(name) => Token::CellRange,
                     _ => Token::Other,
                 });
             }
@@ -170,9 +171,9 @@ mod tests {
     }
 
     #[test]
-    fn formulas_that_compute_with_each_cell_of_an_area_are_array_formulas() {
+    fn formulas_that_compute_with_each_cell_of_a_range_are_array_formulas() {
         let names = [("Price", "=Sheet1!$A$1:$A$3"), ("Rate", "=Sheet1!$B$1")];
-        let areas = names_of_areas(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
+        let ranges = names_of_ranges(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
         for array in [
             "=SUM(A1:A3*2)",
             "=SUM(-A1:A3)",
@@ -190,7 +191,7 @@ mod tests {
             "=MAX(LEN(INDEX(A1:B3,2,)))",
             "=SUMPRODUCT(IF(A1:A3>1,1,0))",
         ] {
-            assert!(is_array(array, &areas), "{array}");
+            assert!(is_array(array, &ranges), "{array}");
         }
         for plain in [
             "=SUM(A1:A3)*2",
@@ -203,7 +204,7 @@ mod tests {
             "=SUMIFS(A1:A5,C1:C5,D1)",
             "=SUM(OFFSET(A1,0,0,3))*2",
         ] {
-            assert!(!is_array(plain, &areas), "{plain}");
+            assert!(!is_array(plain, &ranges), "{plain}");
         }
     }
 }

@@ -2,16 +2,16 @@
 //! that are not kept.
 
 use quick_xml::events::BytesStart;
-use rustidocs_sheet::action::LineRange;
-use rustidocs_sheet::book::BookLines;
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::imported_workbook::ImportedDimension;
 use rustidocs_sheet::outline::Levels;
-use rustidocs_sheet::{Area, Axis, Position};
+use rustidocs_sheet::{Axis, CellRange, Position};
 use shared::limits::{
     FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX,
     SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX, SHEET_ROWS_MAX,
 };
 
-use super::address::areas;
+use super::address::ranges;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::FileError;
 use crate::arrays::Arrays;
@@ -26,10 +26,10 @@ const EQUAL_COLUMNS_MAX: usize = 1_000;
 pub(super) struct Layout {
     /// Cells with their styles.
     pub(super) styles: Vec<(Position, usize)>,
-    pub(super) lines: Vec<BookLines>,
+    pub(super) lines: Vec<ImportedDimension>,
     /// Numbers of frozen rows and columns.
     pub(super) frozen: Position,
-    pub(super) merges: Vec<Area>,
+    pub(super) merges: Vec<CellRange>,
     /// True if the part must be read again: for conditional formats, and for lists to choose from.
     pub(super) has_rules: bool,
     pub(super) has_lists: bool,
@@ -60,17 +60,17 @@ impl Layout {
             "row" => self.take_row(element),
             "col" => self.take_columns(element),
             "f" if attribute(element, "t").as_deref() == Some("array") => {
-                if let Some(area) = area(element) {
-                    self.arrays.add(area, !self.is_dynamic)?;
+                if let Some(range) = range(element) {
+                    self.arrays.add(range, !self.is_dynamic)?;
                 }
             }
             "mergeCell" => {
                 if self.merges.len() >= FILE_MERGES_MAX {
                     return Err(too_many("merged cells"));
                 }
-                match area(element) {
-                    Some(area) if area.cells() > MERGED_CELLS_MAX => losses.add(Lost::Merges, 1),
-                    area => self.merges.extend(area),
+                match range(element) {
+                    Some(range) if range.cells() > MERGED_CELLS_MAX => losses.add(Lost::Merges, 1),
+                    range => self.merges.extend(range),
                 }
             }
             "conditionalFormatting" => self.has_rules = true,
@@ -83,7 +83,7 @@ impl Layout {
                 self.in_view = first.unwrap_or_default();
             }
             "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
-                losses.add(Lost::FrozenLines, usize::from(!self.freeze(element)));
+                losses.add(Lost::FrozenPanes, usize::from(!self.freeze(element)));
             }
             _ => {}
         }
@@ -130,8 +130,8 @@ impl Layout {
         self.group(element, Axis::Row, row, usize::from(row < SHEET_ROWS_MAX));
         let height = number::<f64>(element, "ht").filter(|_| flag(element, "customHeight"));
         let style = number(element, "s").filter(|style| *style > 0 && flag(element, "customFormat"));
-        self.add_lines(BookLines {
-            range: LineRange { axis: Axis::Row, at: row, count: usize::from(row < SHEET_ROWS_MAX) },
+        self.add_lines(ImportedDimension {
+            range: DimensionRange { axis: Axis::Row, at: row, count: usize::from(row < SHEET_ROWS_MAX) },
             size: height.map(|points| (points * POINT_PIXELS).round()),
             hidden: flag(element, "hidden"),
             style,
@@ -145,8 +145,8 @@ impl Layout {
         self.group(element, Axis::Col, first, count);
         let width = number::<f64>(element, "width")
             .filter(|_| flag(element, "customWidth") && count <= EQUAL_COLUMNS_MAX);
-        self.add_lines(BookLines {
-            range: LineRange { axis: Axis::Col, at: first, count },
+        self.add_lines(ImportedDimension {
+            range: DimensionRange { axis: Axis::Col, at: first, count },
             size: width.map(|digits| (digits * DIGIT_PIXELS).round()),
             hidden: flag(element, "hidden"),
             style: number(element, "style").filter(|style| *style > 0),
@@ -161,13 +161,13 @@ impl Layout {
     }
 
     /// Returns the groups of lines, and true for collapsed ones. In the file, the lines of these are hidden.
-    pub(super) fn take_groups(&mut self, losses: &mut Losses) -> Vec<(LineRange, bool)> {
+    pub(super) fn take_groups(&mut self, losses: &mut Losses) -> Vec<(DimensionRange, bool)> {
         let mut found = Vec::new();
         for (axis, levels) in [Axis::Row, Axis::Col].into_iter().zip(&self.levels) {
             let mut groups = levels.groups();
             losses.add(Lost::Groups, groups.len().saturating_sub(SHEET_GROUPS_MAX));
             groups.truncate(SHEET_GROUPS_MAX);
-            let mut hidden: Vec<&mut BookLines> =
+            let mut hidden: Vec<&mut ImportedDimension> =
                 self.lines.iter_mut().filter(|lines| lines.range.axis == axis && lines.hidden).collect();
             hidden.sort_by_key(|lines| lines.range.at);
             for lines in groups {
@@ -181,13 +181,13 @@ impl Layout {
                 if is_collapsed {
                     inside.iter_mut().for_each(|one| one.hidden = false);
                 }
-                found.push((LineRange { axis, at: lines.start, count: lines.len() }, is_collapsed));
+                found.push((DimensionRange { axis, at: lines.start, count: lines.len() }, is_collapsed));
             }
         }
         found
     }
 
-    fn add_lines(&mut self, mut lines: BookLines) {
+    fn add_lines(&mut self, mut lines: ImportedDimension) {
         // Programs write the height 0 for a hidden line.
         lines.size = lines.size.filter(|size| *size >= 1.0);
         self.has_line_styles |= lines.style.is_some();
@@ -198,8 +198,8 @@ impl Layout {
 }
 
 /// Reads the attribute `ref`, such as `A1:B2`.
-fn area(element: &BytesStart<'_>) -> Option<Area> {
-    areas(&attribute(element, "ref")?).pop()
+fn range(element: &BytesStart<'_>) -> Option<CellRange> {
+    ranges(&attribute(element, "ref")?).pop()
 }
 
 fn too_many(what: &str) -> FileError {

@@ -1,25 +1,25 @@
 //! Lists to choose from, in both directions (ECMA-376 part 1, `dataValidation`).
 
 use rust_xlsxwriter::{DataValidation, DataValidationErrorStyle, Formula, Worksheet};
-use rustidocs_sheet::book::BookList;
-use rustidocs_sheet::choices::Source;
 use rustidocs_sheet::formula::{absolute, shift};
+use rustidocs_sheet::imported_workbook::ImportedValidation;
+use rustidocs_sheet::validation::Source;
 
-use super::address::{areas, corners};
+use super::address::{corners, ranges};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag};
 
-/// Most areas that are written for one list.
-const AREAS_MAX: usize = 100;
+/// Most ranges that are written for one list.
+const RANGES_MAX: usize = 100;
 
 /// Reads the lists of a part with a sheet. Other rules for input are lost.
 pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
     losses: &mut Losses,
-) -> Result<Vec<BookList>, FileError> {
+) -> Result<Vec<ImportedValidation>, FileError> {
     let mut found = Vec::new();
     package.trees(sheet, &["dataValidation"], |theirs| match lists(&theirs) {
         Some(lists) => {
@@ -35,10 +35,10 @@ pub(super) fn read(
     Ok(found)
 }
 
-fn lists(theirs: &Element) -> Option<Vec<BookList>> {
+fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
     theirs.attribute("type").filter(|kind| kind == "list")?;
     // Excel has a second form for words in another sheet, with more elements.
-    let areas = areas(&theirs.attribute("sqref").unwrap_or_else(|| theirs.texts("sqref")));
+    let ranges = ranges(&theirs.attribute("sqref").unwrap_or_else(|| theirs.texts("sqref")));
     let formula = theirs.child("formula1")?;
     let formula = formula.child("f").unwrap_or(formula).text.trim();
     let source = match super::formula::unquoted(formula) {
@@ -47,23 +47,23 @@ fn lists(theirs: &Element) -> Option<Vec<BookList>> {
             let cells = super::formula::typed(formula)?;
             // Without `$`, each cell would have other words.
             let is_same = shift(&cells, 1, 1) == shift(&cells, 0, 0);
-            (is_same || matches!(&areas[..], [one] if one.cells() == 1)).then_some(Source::Cells(cells))?
+            (is_same || matches!(&ranges[..], [one] if one.cells() == 1)).then_some(Source::Cells(cells))?
         }
     };
     let strict = flag(&theirs.start, "showErrorMessage")
         && theirs.attribute("errorStyle").is_none_or(|style| style == "stop");
-    let list = |area: &_| BookList { area: *area, source: source.clone(), strict };
-    (!areas.is_empty()).then(|| areas.iter().map(list).collect())
+    let list = |range: &_| ImportedValidation { range: *range, source: source.clone(), strict };
+    (!ranges.is_empty()).then(|| ranges.iter().map(list).collect())
 }
 
 /// Writes the lists of a sheet.
-pub(super) fn write(out: &mut Worksheet, lists: &[BookList], losses: &mut Losses) {
+pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &mut Losses) {
     for (place, list) in lists.iter().enumerate() {
         losses.add(Lost::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
     }
 }
 
-fn write_list(out: &mut Worksheet, list: &BookList, later: &[BookList]) -> Option<()> {
+fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedValidation]) -> Option<()> {
     let theirs = match &list.source {
         Source::Words(words) if words.is_empty() => return Some(()),
         Source::Words(words) => DataValidation::new().allow_list_strings(words).ok()?,
@@ -72,14 +72,14 @@ fn write_list(out: &mut Worksheet, list: &BookList, later: &[BookList]) -> Optio
     };
     let theirs = if list.strict { theirs } else { theirs.set_error_style(DataValidationErrorStyle::Warning) };
     // In a file, a cell has only one list.
-    let mut areas = vec![list.area];
+    let mut ranges = vec![list.range];
     for other in later {
-        areas = areas.iter().flat_map(|area| area.without(&other.area)).collect();
-        if areas.len() > AREAS_MAX {
+        ranges = ranges.iter().flat_map(|range| range.without(&other.range)).collect();
+        if ranges.len() > RANGES_MAX {
             return None;
         }
     }
-    for (first_row, first_col, last_row, last_col) in areas.into_iter().map(corners) {
+    for (first_row, first_col, last_row, last_col) in ranges.into_iter().map(corners) {
         out.add_data_validation(first_row, first_col, last_row, last_col, &theirs).ok()?;
     }
     Some(())
@@ -87,5 +87,5 @@ fn write_list(out: &mut Worksheet, list: &BookList, later: &[BookList]) -> Optio
 
 /// Returns true if a reference has several rows and columns. Excel takes words only from one row or column.
 fn is_block(reference: &str) -> bool {
-    reference.rsplit(['=', '!']).take(1).flat_map(areas).any(|area| area.rows() > 1 && area.cols() > 1)
+    reference.rsplit(['=', '!']).take(1).flat_map(ranges).any(|range| range.rows() > 1 && range.cols() > 1)
 }

@@ -5,7 +5,7 @@
 //! - `read`: reads a file. `calamine` reads values, formulas and styles. `layout`: everything around them.
 //!   `notes`: notes on cells. `shared_formulas`: formulas that were filled into many cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
-//! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: areas.
+//! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: ranges.
 //! - `charts`, `rules` (conditional formats) and `lists` (to choose from): each in both directions.
 
 mod address;

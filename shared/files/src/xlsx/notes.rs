@@ -1,7 +1,7 @@
 //! Notes on cells, as Excel has had them since 2007. Its newer conversations are not read.
 
 use rustidocs_sheet::Position;
-use rustidocs_sheet::book::BookNote;
+use rustidocs_sheet::imported_workbook::ImportedNote;
 use shared::limits::NOTE_BYTES_MAX;
 
 use crate::FileError;
@@ -17,7 +17,7 @@ pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
     losses: &mut Losses,
-) -> Result<Vec<BookNote>, FileError> {
+) -> Result<Vec<ImportedNote>, FileError> {
     let mut notes = Vec::new();
     for relation in package.relations(sheet)?.iter().filter(|relation| relation.kind == "comments") {
         let mut authors = Vec::new();
@@ -29,7 +29,7 @@ pub(super) fn read(
     Ok(notes)
 }
 
-fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<BookNote> {
+fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<ImportedNote> {
     let at = Position::named(&comment.attribute("ref")?)?;
     let author = number(&comment.start, "authorId").and_then(|at: usize| authors.get(at));
     let author = author.map_or("", |name| name.trim());
@@ -43,5 +43,5 @@ fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<Bo
     let text = after_name.filter(|_| !author.is_empty()).unwrap_or(&text).trim();
     let kept = &text[..text.floor_char_boundary(NOTE_BYTES_MAX)];
     losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
-    (!kept.is_empty()).then(|| BookNote { at, author: author.to_owned(), text: kept.to_owned() })
+    (!kept.is_empty()).then(|| ImportedNote { at, author: author.to_owned(), text: kept.to_owned() })
 }

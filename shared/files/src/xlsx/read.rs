@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Cursor;
 
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
-use rustidocs_sheet::book::{Book, BookCell, BookSheet};
 use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{Locale, Position, Style, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
@@ -14,7 +14,7 @@ use super::shared_formulas::SharedFormulas;
 use super::{charts, formula, lists, look, notes, rules};
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, attribute, damaged};
-use crate::{FileError, moment};
+use crate::{FileError, date_time};
 
 /// Days between the first days of the two calendars that files use.
 const DAYS_UNTIL_1904: f64 = 1_462.0;
@@ -27,7 +27,7 @@ const LOST_PARTS: [(&str, Lost); 3] = [
 ];
 
 /// Reads a file.
-pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileError> {
+pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     let mut package = Package::open(file)?;
     let mut losses = Losses::default();
     LOST_PARTS.iter().for_each(|(start, what)| losses.add(*what, package.count(start)));
@@ -43,7 +43,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
     losses.add(Lost::RichTexts, rich_texts);
     let parts = sheet_parts(&mut package)?;
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
-    let (mut book, mut fonts, mut all_arrays) = (Book::default(), BTreeSet::new(), Vec::new());
+    let (mut book, mut fonts, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
@@ -83,8 +83,17 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(Book, Losses), FileE
         let has_line_styles = lines.iter().any(|lines| lines.style.is_some());
         styles.retain(|(_, style)| has_line_styles || !is_plain(*style));
         let name = sheet.name;
-        let mut sheet =
-            BookSheet { name, cells, styles, lines, groups, frozen, merges, notes, ..BookSheet::default() };
+        let mut sheet = ImportedSheet {
+            name,
+            cells,
+            styles,
+            lines,
+            groups,
+            frozen,
+            merges,
+            notes,
+            ..ImportedSheet::default()
+        };
         if has_rules {
             sheet.rules = rules::read(&mut package, &part, &mut losses)?;
         }
@@ -135,7 +144,7 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
     Ok(parts)
 }
 
-fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> BookCell {
+fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> ImportedCell {
     // A constant error is a formula here.
     let formula = match (&value, formula) {
         (DataRef::Error(error), None) => Some(error.to_string()),
@@ -144,24 +153,24 @@ fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -
     let value = match value {
         DataRef::Int(number) => Typed::Number(number as f64, None),
         DataRef::Float(number) if number.is_finite() => Typed::Number(number, None),
-        DataRef::DateTime(moment) => {
+        DataRef::DateTime(date_time) => {
             // A time without a day is the same in both calendars. People multiply it, to get hours.
-            let shift = if moment.is_duration() || moment.as_f64() < 1.0 { 0.0 } else { shift };
-            Typed::Number(moment.as_f64() + shift, None)
+            let shift = if date_time.is_duration() || date_time.as_f64() < 1.0 { 0.0 } else { shift };
+            Typed::Number(date_time.as_f64() + shift, None)
         }
         DataRef::String(text) => Typed::Text(text),
-        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => moment::read(text),
+        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => date_time::read(text),
         DataRef::SharedString(text) => Typed::Text(text.to_owned()),
         DataRef::Bool(value) => Typed::Bool(value),
         DataRef::Error(error) => Typed::Text(error.to_string()),
         DataRef::Float(_) | DataRef::Empty => Typed::Nothing,
     };
-    BookCell { at, value, formula }
+    ImportedCell { at, value, formula }
 }
 
 /// Turns the formulas into those that people type. Cells that refer to other files or to tables keep only
 /// their values. Returns their number.
-fn drop_foreign_references(book: &mut Book) -> usize {
+fn drop_foreign_references(book: &mut ImportedWorkbook) -> usize {
     let has_values = book.has_values();
     let mut dropped = 0;
     for cell in book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells) {
@@ -179,16 +188,16 @@ fn drop_foreign_references(book: &mut Book) -> usize {
     dropped
 }
 
-/// Returns the names of cells and areas, and the number of other names.
+/// Returns the names of cells and ranges, and the number of other names.
 fn names(defined: &[(String, String)]) -> (Vec<(String, String)>, usize) {
     // These belong to filters and to paper.
     let defined: Vec<_> = defined.iter().filter(|(name, _)| !name.starts_with("_xlnm.")).collect();
     let mut meanings: BTreeMap<String, usize> = BTreeMap::new();
     defined.iter().for_each(|(name, _)| *meanings.entry(name.to_lowercase()).or_default() += 1);
     let usable = defined.iter().filter(|(name, formula)| {
-        let is_area = matches!(scan(formula).as_deref(), Ok([Piece::Reference { sheet: Some(_), .. }]));
+        let is_range = matches!(scan(formula).as_deref(), Ok([Piece::Reference { sheet: Some(_), .. }]));
         // Each sheet may have its own meaning of a name.
-        is_area && meanings.get(&name.to_lowercase()) == Some(&1)
+        is_range && meanings.get(&name.to_lowercase()) == Some(&1)
     });
     let names: Vec<_> = usable.map(|(name, formula)| (name.clone(), format!("={formula}"))).collect();
     let refused = defined.len() - names.len();

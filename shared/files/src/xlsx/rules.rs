@@ -6,10 +6,10 @@ use rust_xlsxwriter::{
     XlsxError,
 };
 use rustidocs_sheet::rules::{Operand, Rule, Test};
-use rustidocs_sheet::{Area, Style};
+use rustidocs_sheet::{CellRange, Style};
 use shared::limits::SHEET_RULES_MAX;
 
-use super::address::{areas, corners};
+use super::address::{corners, ranges};
 use super::{formula, look};
 use crate::FileError;
 use crate::element::Element;
@@ -21,17 +21,17 @@ pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
     losses: &mut Losses,
-) -> Result<Vec<(Area, Rule)>, FileError> {
+) -> Result<Vec<(CellRange, Rule)>, FileError> {
     let mut styles = Vec::new();
     package.trees("xl/styles.xml", &["dxf"], |theirs| styles.push(theirs))?;
-    let mut found: Vec<(i64, Area, Rule, bool)> = Vec::new();
+    let mut found: Vec<(i64, CellRange, Rule, bool)> = Vec::new();
     package.trees(sheet, &["conditionalFormatting"], |group| {
-        let areas = areas(&group.attribute("sqref").unwrap_or_default());
+        let ranges = ranges(&group.attribute("sqref").unwrap_or_default());
         for theirs in group.all("cfRule") {
             // Without a priority, it only has more details of another rule.
             let Some(priority) = number(&theirs.start, "priority") else { continue };
-            // Here a rule has one area, and would miss a value that is repeated in another one.
-            let fits = |rule: &Rule| areas.len() == 1 || !areas.is_empty() && rule.test != Test::Duplicate;
+            // Here a rule has one range, and would miss a value that is repeated in another one.
+            let fits = |rule: &Rule| ranges.len() == 1 || !ranges.is_empty() && rule.test != Test::Duplicate;
             let look = number(&theirs.start, "dxfId").and_then(|at: usize| styles.get(at));
             let Some((look, rule)) = look.and_then(|look| Some((look, rule(theirs, look).filter(fits)?)))
             else {
@@ -45,21 +45,21 @@ pub(super) fn read(
                 .any(|side| side.attribute("style").is_some());
             losses.add(Lost::RuleDetails, usize::from(has_border || look.child("numFmt").is_some()));
             let stops = flag(&theirs.start, "stopIfTrue");
-            found.extend(areas.iter().map(|area| (priority, *area, rule.clone(), stops)));
+            found.extend(ranges.iter().map(|range| (priority, *range, rule.clone(), stops)));
         }
     })?;
     found.sort_by_key(|(priority, ..)| *priority);
     losses.add(Lost::ConditionalFormats, found.len().saturating_sub(SHEET_RULES_MAX));
     found.truncate(SHEET_RULES_MAX);
     // In a file, a weaker rule adds to the style of a stronger one. Here only the stronger one counts.
-    for (place, (_, area, rule, stops)) in found.iter().enumerate() {
-        let mut weaker = found[place + 1..].iter().filter(|(_, other, ..)| !stops && area.touches(other));
+    for (place, (_, range, rule, stops)) in found.iter().enumerate() {
+        let mut weaker = found[place + 1..].iter().filter(|(_, other, ..)| !stops && range.touches(other));
         losses.add(
             Lost::RuleDetails,
             usize::from(weaker.any(|(_, _, other, _)| adds_to(&other.style, &rule.style))),
         );
     }
-    Ok(found.into_iter().map(|(_, area, rule, _)| (area, rule)).collect())
+    Ok(found.into_iter().map(|(_, range, rule, _)| (range, rule)).collect())
 }
 
 fn adds_to(weaker: &Style, stronger: &Style) -> bool {
@@ -127,14 +127,14 @@ fn style(theirs: &Element) -> Option<Style> {
 }
 
 /// Writes the rules of a sheet. The first one that holds for a cell counts.
-pub(super) fn write(out: &mut Worksheet, rules: &[(Area, Rule)], losses: &mut Losses) {
-    for (area, rule) in rules {
-        let written = write_rule(out, *area, rule);
+pub(super) fn write(out: &mut Worksheet, rules: &[(CellRange, Rule)], losses: &mut Losses) {
+    for (range, rule) in rules {
+        let written = write_rule(out, *range, rule);
         losses.add(Lost::ConditionalFormats, usize::from(!matches!(written, Some(Ok(())))));
     }
 }
 
-fn write_rule(out: &mut Worksheet, area: Area, rule: &Rule) -> Option<Result<(), XlsxError>> {
+fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Result<(), XlsxError>> {
     let value = |at: usize| {
         Some(Formula::new(match rule.values.get(at)? {
             Operand::Number(number) => number.to_string(),
@@ -142,7 +142,7 @@ fn write_rule(out: &mut Worksheet, area: Area, rule: &Rule) -> Option<Result<(),
             Operand::Text(text) => format!("\"{}\"", text.replace('"', "\"\"")),
         }))
     };
-    let (first_row, first_col, last_row, last_col) = corners(area);
+    let (first_row, first_col, last_row, last_col) = corners(range);
     // The kinds of rules have the same methods, but no trait for them.
     macro_rules! add {
         ($theirs:expr) => {{

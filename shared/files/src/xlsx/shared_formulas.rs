@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use calamine::XlsxFormulaMetadata;
 use rustidocs_sheet::Position;
-use rustidocs_sheet::book::BookCell;
 use rustidocs_sheet::formula::shift;
+use rustidocs_sheet::imported_workbook::ImportedCell;
 
 /// The shared formulas of one sheet.
 #[derive(Default)]
@@ -49,7 +49,7 @@ impl SharedFormulas {
 
     /// Gives formulas to the cells that came before their text. Returns the number of all cells that keep
     /// only their values, because their text is missing or cannot be read.
-    pub(super) fn finish(mut self, cells: &mut [BookCell]) -> usize {
+    pub(super) fn finish(mut self, cells: &mut [ImportedCell]) -> usize {
         for cell in cells {
             if let Some(index) = self.early.remove(&cell.at) {
                 cell.formula = self.shifted(index, cell.at);

@@ -5,9 +5,9 @@ use std::io::{Cursor, Read, Write};
 
 use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
 use rustidocs_calc::{Value, Values};
-use rustidocs_sheet::action::LineRange;
-use rustidocs_sheet::book::{Book, BookCell, BookLines, BookSheet};
-use rustidocs_sheet::{Area, Axis, Position, SheetId, Typed, Workbook};
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::{Axis, CellRange, Position, SheetId, Typed, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
@@ -36,16 +36,16 @@ const WIDTH_PIXELS_MAX: f64 = 1_790.0;
 /// write a number. The mark is removed from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
 
-/// Writes a document. `arrays` has the areas that formulas fill, for each sheet.
+/// Writes a document. `arrays` has the ranges that formulas fill, for each sheet.
 pub(crate) fn write(
     workbook: &Workbook,
     values: &Values,
-    arrays: Vec<Vec<Area>>,
+    arrays: Vec<Vec<CellRange>>,
 ) -> Result<(Vec<u8>, Losses), FileError> {
     let mut losses = Losses::default();
     let names = sheet_names(workbook, &mut losses);
     for sheet in workbook.sheets() {
-        losses.add(Lost::Charts, sheet.charts().filter(|(_, chart)| chart.area(sheet).is_none()).count());
+        losses.add(Lost::Charts, sheet.charts().filter(|(_, chart)| chart.range(sheet).is_none()).count());
         losses.add(Lost::Filters, usize::from(sheet.shared_filter().is_some()));
     }
     let value = |sheet: &_, key| match values.of(sheet, key) {
@@ -54,14 +54,14 @@ pub(crate) fn write(
         Value::Text(text) | Value::Error(text) => Typed::Text(text),
         Value::Bool(value) => Typed::Bool(value),
     };
-    let mut book = Book::of(workbook, &names, value, |sheet| {
+    let mut book = ImportedWorkbook::of(workbook, &names, value, |sheet| {
         values.cells(sheet.id()).filter(|key| sheet.cell(*key).is_none()).collect()
     });
     for (sheet, arrays) in book.sheets.iter_mut().zip(arrays) {
         sheet.arrays = arrays;
     }
     let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
-    let areas = formula::names_of_areas(&book.names);
+    let ranges = formula::names_of_ranges(&book.names);
     let mut file = rust_xlsxwriter::Workbook::new();
     let (mut has_marks, mut merged) = (false, 0);
     for sheet in &book.sheets {
@@ -69,7 +69,7 @@ pub(crate) fn write(
         let writer = Writer {
             sheet,
             formats: &formats,
-            areas: &areas,
+            ranges: &ranges,
             losses: &mut losses,
             has_marks: &mut has_marks,
             merged: &mut merged,
@@ -122,10 +122,10 @@ fn beginning(text: &str, units: usize) -> &str {
 }
 
 struct Writer<'b> {
-    sheet: &'b BookSheet,
+    sheet: &'b ImportedSheet,
     formats: &'b [Format],
     /// The names that stand for several cells.
-    areas: &'b BTreeSet<String>,
+    ranges: &'b BTreeSet<String>,
     losses: &'b mut Losses,
     has_marks: &'b mut bool,
     /// Number of merged cells in all sheets so far. Each takes memory, even if it is empty.
@@ -139,9 +139,9 @@ impl Writer<'_> {
         out.set_formula_result_default("");
         // The usual columns of a file are too narrow for a date or a large amount.
         if let Some(last) = self.sheet.cells.iter().map(|cell| cell.at.col).max() {
-            let range = LineRange { axis: Axis::Col, at: 0, count: last + 1 };
+            let range = DimensionRange { axis: Axis::Col, at: 0, count: last + 1 };
             let size = Some(Axis::Col.usual_size());
-            self.write_lines(out, &BookLines { range, size, hidden: false, style: None })?;
+            self.write_lines(out, &ImportedDimension { range, size, hidden: false, style: None })?;
         }
         for lines in &self.sheet.lines {
             self.write_lines(out, lines)?;
@@ -159,10 +159,10 @@ impl Writer<'_> {
             styles.extend(self.formats.get(*style).map(|format| (*at, format)));
         }
         self.write_merges(out, &styles)?;
-        let arrays: HashMap<Position, &Area> =
-            self.sheet.arrays.iter().map(|area| (first(area), area)).collect();
+        let arrays: HashMap<Position, &CellRange> =
+            self.sheet.arrays.iter().map(|range| (first(range), range)).collect();
         // An array formula also writes into the cells that it fills, so these come later.
-        let (formulas, others): (Vec<&BookCell>, Vec<&BookCell>) =
+        let (formulas, others): (Vec<&ImportedCell>, Vec<&ImportedCell>) =
             self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
         for cell in formulas.into_iter().chain(others) {
             self.write_cell(out, cell, styles.remove(&cell.at), arrays.get(&cell.at).copied())?;
@@ -173,8 +173,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn write_lines(&self, out: &mut Worksheet, lines: &BookLines) -> Result<(), XlsxError> {
-        let BookLines { range, size, hidden, style } = lines;
+    fn write_lines(&self, out: &mut Worksheet, lines: &ImportedDimension) -> Result<(), XlsxError> {
+        let ImportedDimension { range, size, hidden, style } = lines;
         let format = style.and_then(|style| self.formats.get(style));
         if range.axis == Axis::Col {
             let (first, last) = (range.at as u16, (range.at + range.count - 1) as u16);
@@ -207,7 +207,7 @@ impl Writer<'_> {
     }
 
     fn write_groups(&self, out: &mut Worksheet) -> Result<(), XlsxError> {
-        for (LineRange { axis, at, count }, collapsed) in &self.sheet.groups {
+        for (DimensionRange { axis, at, count }, collapsed) in &self.sheet.groups {
             let last = at + count - 1;
             // The file marks the line after a collapsed group.
             let collapsed = *collapsed && last + 1 < axis.lines();
@@ -242,15 +242,15 @@ impl Writer<'_> {
         styles: &HashMap<Position, &Format>,
     ) -> Result<(), XlsxError> {
         let plain = Format::new();
-        for area in &self.sheet.merges {
-            let merged = self.merged.saturating_add(area.cells());
+        for range in &self.sheet.merges {
+            let merged = self.merged.saturating_add(range.cells());
             if merged > SHEET_CELLS_MAX {
                 self.losses.add(Lost::Merges, 1);
                 continue;
             }
             *self.merged = merged;
-            let format = styles.get(&first(area)).copied().unwrap_or(&plain);
-            let (first_row, first_col, last_row, last_col) = corners(*area);
+            let format = styles.get(&first(range)).copied().unwrap_or(&plain);
+            let (first_row, first_col, last_row, last_col) = corners(*range);
             match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
                 Ok(_) => {}
                 // Two people may have merged the same cells.
@@ -264,9 +264,9 @@ impl Writer<'_> {
     fn write_cell(
         &mut self,
         out: &mut Worksheet,
-        cell: &BookCell,
+        cell: &ImportedCell,
         format: Option<&Format>,
-        array: Option<&Area>,
+        array: Option<&CellRange>,
     ) -> Result<(), XlsxError> {
         let (row, col) = (cell.at.row as u32, cell.at.col as u16);
         if let Some(text) = &cell.formula {
@@ -274,8 +274,8 @@ impl Writer<'_> {
                 let result = self.result(&cell.value);
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
-                    array.map_or((row, col), |area| (area.last_row as u32, area.last_col as u16));
-                let is_array = array.is_some() || formula::is_array(text, self.areas);
+                    array.map_or((row, col), |range| (range.last_row as u32, range.last_col as u16));
+                let is_array = array.is_some() || formula::is_array(text, self.ranges);
                 match (is_array, format) {
                     (false, None) => out.write_formula(row, col, formula)?,
                     (false, Some(format)) => out.write_formula_with_format(row, col, formula, format)?,
@@ -328,8 +328,8 @@ impl Writer<'_> {
     }
 }
 
-fn first(area: &Area) -> Position {
-    Position { row: area.first_row, col: area.first_col }
+fn first(range: &CellRange) -> Position {
+    Position { row: range.first_row, col: range.first_col }
 }
 
 /// Removes the marks of texts from a finished file.

@@ -19,11 +19,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use shared::limits::{CHART_PIXELS_MAX, CHART_PIXELS_MIN, CHART_TITLE_CHARS_MAX, SHEET_CHARTS_MAX};
+use ts_rs::TS;
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
-use super::area::{Area, Position};
 use super::cell_map::CellKey;
-use super::lines::{Line, Lines};
+use super::dimension::{Dimension, DimensionKey};
+use super::range::{CellRange, Position};
 use super::workbook::Sheet;
 
 pub(super) mod guess;
@@ -53,7 +54,7 @@ pub struct Chart {
 }
 
 /// Kind of a chart.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "lowercase")]
 pub enum ChartKind {
     /// A line for each series.
@@ -70,7 +71,7 @@ pub enum ChartKind {
 }
 
 /// Meaning of the cells that a chart draws.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DataLayout {
     /// True if the first row has names and no values. Stored as the letter `r`.
     #[serde(default)]
@@ -91,7 +92,7 @@ pub struct ChartChange {
     /// Another title.
     pub title: Option<String>,
     /// Other cells to draw.
-    pub data: Option<Area>,
+    pub data: Option<CellRange>,
     /// Another meaning of the cells.
     pub layout: Option<DataLayout>,
     /// Another cell for the upper left corner.
@@ -104,7 +105,7 @@ pub struct ChartChange {
 #[derive(Debug, Clone, PartialEq)]
 pub enum ChartAction {
     /// Inserts a chart of these cells, or of the table around a single cell.
-    Insert(Area),
+    Insert(CellRange),
     /// Changes the chart with this id.
     Change(String, ChartChange),
     /// Deletes the chart with this id.
@@ -142,16 +143,16 @@ impl DataLayout {
 
 impl Chart {
     /// Returns the cells that it draws. `None` if all of them were deleted.
-    pub fn area(&self, sheet: &Sheet) -> Option<Area> {
+    pub fn range(&self, sheet: &Sheet) -> Option<CellRange> {
         let (one, other) = self.data;
         let (first_row, last_row) = sheet.rows().span(one.row, other.row)?;
         let (first_col, last_col) = sheet.cols().span(one.col, other.col)?;
-        Some(Area { first_row, first_col, last_row, last_col })
+        Some(CellRange { first_row, first_col, last_row, last_col })
     }
 
     /// Returns the cell at its upper left corner. If its row or column was deleted, the next one counts.
     pub fn place(&self, sheet: &Sheet) -> Position {
-        let position = |lines: &Lines, line: Line| {
+        let position = |lines: &Dimension, line: DimensionKey| {
             let last = lines.len().saturating_sub(1);
             lines.at(last).and_then(|end| lines.span(line, end)).map_or(last, |(first, _)| first)
         };

@@ -1,6 +1,6 @@
 //! What lies on the cells of a sheet without being their content: conditional formats, charts, lists to
-//! choose from, and groups of lines. Its areas are stored as ids of their first and last lines. When lines
-//! change their order, these two may lie anywhere. So the areas get new ends, and so do ranges in formulas
+//! choose from, and groups of lines. Its ranges are stored as ids of their first and last lines. When lines
+//! change their order, these two may lie anywhere. So the ranges get new ends, and so do ranges in formulas
 //! after undo.
 
 use std::sync::Arc;
@@ -10,23 +10,23 @@ use yrs::{Any, Map};
 
 use super::cells::shared_key;
 use super::charts::properties;
-use super::{Area, Axis, EditError, Position};
+use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
-use crate::choices::{Choices, Source};
 use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
 use crate::formula::{self, REF_ERROR};
 use crate::rules::{Entry, KEY};
-use crate::{Cell, Change, Edit, Line, Lines, Order, Sheet, SheetDocument, SheetId, key, read};
+use crate::validation::{DataValidation, Source};
+use crate::{Cell, Change, Dimension, DimensionKey, Edit, Order, Sheet, SheetDocument, SheetId, key, read};
 
 /// What lies on a sheet, by its ids.
 pub(super) struct Attached {
-    rules: Vec<(Arc<str>, Area)>,
+    rules: Vec<(Arc<str>, CellRange)>,
     /// The cells that each chart draws, and its place.
-    charts: Vec<(String, Option<Area>, Position)>,
+    charts: Vec<(String, Option<CellRange>, Position)>,
     /// The cells that have each list, and the cells with its words.
-    lists: Vec<(String, Option<Area>, Option<Area>)>,
-    /// The groups of lines, as areas of whole lines.
-    groups: Vec<(Axis, (Line, Line), Area)>,
+    lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
+    /// The groups of lines, as ranges of whole lines.
+    groups: Vec<(Axis, (DimensionKey, DimensionKey), CellRange)>,
 }
 
 /// Rows that have changed their order.
@@ -42,45 +42,46 @@ struct Moved<'a> {
 impl SheetDocument {
     /// Finds what lies on a sheet, before its lines change their order.
     pub(super) fn attached(&self, here: &Sheet) -> Attached {
-        let area = |stored: &str| {
-            let (sheet, area) = formula::referred(stored, &self.workbook)?;
-            (sheet.id() == here.id()).then_some(area)
+        let range = |stored: &str| {
+            let (sheet, range) = formula::referred(stored, &self.workbook)?;
+            (sheet.id() == here.id()).then_some(range)
         };
-        let list = |(id, list): (&String, &Choices)| {
+        let list = |(id, list): (&String, &DataValidation)| {
             let words = match &list.source {
-                Source::Cells(stored) => area(stored),
+                Source::Cells(stored) => range(stored),
                 Source::Words(_) => None,
             };
-            (id.clone(), area(&list.cells), words)
+            (id.clone(), range(&list.cells), words)
         };
-        let chart = |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.area(here), chart.place(here));
+        let chart =
+            |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.range(here), chart.place(here));
         Attached {
-            rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.area)).collect(),
+            rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.range)).collect(),
             charts: here.charts().map(chart).collect(),
             lists: self.workbook.choices.iter().map(list).collect(),
             groups: groups(here),
         }
     }
 
-    /// Gives new areas to what lies on a sheet, after its lines have changed their order. `map` gets an area
-    /// as it was before. It returns `None` for an area that goes where its lines are.
+    /// Gives new ranges to what lies on a sheet, after its lines have changed their order. `map` gets a range
+    /// as it was before. It returns `None` for a range that goes where its lines are.
     pub(super) fn put_attached(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
         before: &Attached,
-        map: impl Fn(Area) -> Option<Area>,
+        map: impl Fn(CellRange) -> Option<CellRange>,
     ) -> Result<(), EditError> {
         self.put_groups(edit, sheet, &before.groups, &map)?;
         let here = self.sheet(sheet)?;
         let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
-        for (id, area) in &before.rules {
-            let (Some(area), Some(kept)) = (map(*area), here.kept_rules.get(id)) else { continue };
-            if here.area_of(kept.corners) == Some(area) {
+        for (id, range) in &before.rules {
+            let (Some(range), Some(kept)) = (map(*range), here.kept_rules.get(id)) else { continue };
+            if here.range_of(kept.corners) == Some(range) {
                 continue;
             }
-            let Some(area) = corners(here, area) else { continue };
-            let entry = Entry { area, order: kept.order, rule: kept.rule.clone() };
+            let Some(range) = corners(here, range) else { continue };
+            let entry = Entry { range, order: kept.order, rule: kept.rule.clone() };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
                 rules.push((format!("{KEY}{id}"), json));
@@ -88,8 +89,8 @@ impl SheetDocument {
         }
         for (id, data, place) in &before.charts {
             let Some(chart) = here.chart(id) else { continue };
-            let data = data.and_then(&map).filter(|data| chart.area(here) != Some(*data));
-            let at = map(Area::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
+            let data = data.and_then(&map).filter(|data| chart.range(here) != Some(*data));
+            let at = map(CellRange::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
             let at = at.filter(|at| chart.place(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = properties(here, change).unwrap_or_default();
@@ -137,18 +138,18 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        before: &[(Axis, (Line, Line), Area)],
-        map: impl Fn(Area) -> Option<Area>,
+        before: &[(Axis, (DimensionKey, DimensionKey), CellRange)],
+        map: impl Fn(CellRange) -> Option<CellRange>,
     ) -> Result<(), EditError> {
         for axis in [Axis::Row, Axis::Col] {
             let lines = self.sheet(sheet)?.lines(axis);
             let (mut gone, mut put) = (Vec::new(), Vec::new());
-            for (_, ends, area) in before.iter().filter(|(of, ..)| *of == axis) {
+            for (_, ends, range) in before.iter().filter(|(of, ..)| *of == axis) {
                 let known = lines.stored_group(*ends);
-                let (Some(collapsed), Some(area)) = (known, map(*area)) else { continue };
+                let (Some(collapsed), Some(range)) = (known, map(*range)) else { continue };
                 let (first, last) = match axis {
-                    Axis::Row => (area.first_row, area.last_row),
-                    Axis::Col => (area.first_col, area.last_col),
+                    Axis::Row => (range.first_row, range.last_row),
+                    Axis::Col => (range.first_col, range.last_col),
                 };
                 if lines.span(ends.0, ends.1) == Some((first, last)) {
                     continue;
@@ -165,10 +166,10 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Returns a stored reference that leads to this area. `None` if the old one does.
-    fn led(&self, here: &Sheet, stored: &str, to: Option<Area>) -> Option<String> {
+    /// Returns a stored reference that leads to this range. `None` if the old one does.
+    fn led(&self, here: &Sheet, stored: &str, to: Option<CellRange>) -> Option<String> {
         let to = to?;
-        if formula::referred(stored, &self.workbook).is_some_and(|(_, area)| area == to) {
+        if formula::referred(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
             return None;
         }
         let sign = if stored.starts_with('=') { "=" } else { "" };
@@ -191,8 +192,8 @@ impl SheetDocument {
         let cols = here.cols().line(first_col).zip(here.cols().line(last_col));
         let cols = cols.and_then(|(first, last)| here.cols().span(first, last));
         let formulas = self.kept_formulas(&Moved { sheet: here, before, between, cols }, &edit.changes);
-        let has_all = |area: Area| area.first_row <= between.0 && between.1 <= area.last_row;
-        self.put_attached(edit, sheet, attached, |area| has_all(area).then_some(area))?;
+        let has_all = |range: CellRange| range.first_row <= between.0 && between.1 <= range.last_row;
+        self.put_attached(edit, sheet, attached, |range| has_all(range).then_some(range))?;
         formulas.into_iter().try_for_each(|(id, cells)| self.put_cells(edit, &id, cells))
     }
 
@@ -263,7 +264,7 @@ impl Moved<'_> {
     /// Returns the ids of the rows that are now at the ends of a range. `None` if the range has not all moved
     /// rows, or if its ends are right.
     fn ends(&self, reference: &StoredReference<'_>) -> Option<(String, String)> {
-        let rows: &Lines = self.sheet.rows();
+        let rows: &Dimension = self.sheet.rows();
         let one = rows.line(reference.first.row?.id)?;
         let other = rows.line(reference.last?.row?.id)?;
         let (first, last) = self.before.span(one, other)?;
@@ -282,28 +283,28 @@ fn with_row<'a>(corner: StoredCorner<'a>, id: &'a str) -> StoredCorner<'a> {
     StoredCorner { row, col: corner.col }
 }
 
-/// Returns the groups of lines of a sheet, as areas of whole lines.
-fn groups(here: &Sheet) -> Vec<(Axis, (Line, Line), Area)> {
+/// Returns the groups of lines of a sheet, as ranges of whole lines.
+fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> {
     let (last_row, last_col) = (here.rows().len().saturating_sub(1), here.cols().len().saturating_sub(1));
-    let whole = Area { first_row: 0, first_col: 0, last_row, last_col };
+    let whole = CellRange { first_row: 0, first_col: 0, last_row, last_col };
     let of = |axis: Axis| {
         let lines = here.lines(axis);
         lines.stored_groups().filter_map(move |(ends, _)| {
             let (first, last) = lines.span(ends.0, ends.1)?;
-            let area = match axis {
-                Axis::Row => Area { first_row: first, last_row: last, ..whole },
-                Axis::Col => Area { first_col: first, last_col: last, ..whole },
+            let range = match axis {
+                Axis::Row => CellRange { first_row: first, last_row: last, ..whole },
+                Axis::Col => CellRange { first_col: first, last_col: last, ..whole },
             };
-            Some((axis, ends, area))
+            Some((axis, ends, range))
         })
     };
     of(Axis::Row).chain(of(Axis::Col)).collect()
 }
 
-/// Returns the corners of an area as rules have them.
-fn corners(here: &Sheet, area: Area) -> Option<String> {
-    let one = here.key_at(area.first_row, area.first_col)?;
-    let other = here.key_at(area.last_row, area.last_col)?;
+/// Returns the corners of a range as rules have them.
+fn corners(here: &Sheet, range: CellRange) -> Option<String> {
+    let one = here.key_at(range.first_row, range.first_col)?;
+    let other = here.key_at(range.last_row, range.last_col)?;
     Some(format!("{},{}", shared_key(here, one), shared_key(here, other)))
 }
 
@@ -318,8 +319,8 @@ mod tests {
         Position::named(name).unwrap()
     }
 
-    fn area(from: &str, to: &str) -> Area {
-        Area::between(at(from), at(to))
+    fn range(from: &str, to: &str) -> CellRange {
+        CellRange::between(at(from), at(to))
     }
 
     fn typed(document: &SheetDocument, name: &str) -> String {
@@ -341,7 +342,7 @@ mod tests {
     fn a_row_that_was_moved_into_a_range_leaves_it_when_the_move_is_undone() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
-        document.move_lines(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
+        document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
         assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A5)");
         document.undo().unwrap();
         assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A4)");
@@ -353,31 +354,31 @@ mod tests {
     fn rules_charts_lists_and_notes_keep_their_places_when_rows_are_sorted() {
         let mut document = table();
         let rule = Rule { test: Test::Empty, values: Vec::new(), style: Style::default() };
-        document.add_rule(FIRST_SHEET, area("A2", "A5"), &rule).unwrap();
-        let chart = Action::Chart(ChartAction::Insert(area("A1", "A5")));
+        document.add_rule(FIRST_SHEET, range("A2", "A5"), &rule).unwrap();
+        let chart = Action::Chart(ChartAction::Insert(range("A1", "A5")));
         document.act(FIRST_SHEET, &chart).unwrap();
-        document.set_choices(FIRST_SHEET, area("A2", "A5"), "=A2:A5", false).unwrap();
+        document.set_validation(FIRST_SHEET, range("A2", "A5"), "=A2:A5", false).unwrap();
         document.write_note(FIRST_SHEET, at("A2"), "Eva", "Dan's").unwrap();
         document.write_note(FIRST_SHEET, at("F2"), "Eva", "beside").unwrap();
         let seen = |document: &SheetDocument| {
             let (workbook, sheet) = (document.workbook(), document.workbook().sheet(FIRST_SHEET).unwrap());
             let (_, chart) = sheet.charts().next().unwrap();
-            let list = workbook.choices_at(FIRST_SHEET, at("A5")).unwrap();
-            let notes = sheet.notes_in(area("A1", "F9")).into_iter().map(|(at, _)| at.name());
-            let drawn = (chart.area(sheet), chart.place(sheet));
-            let words = workbook.typed_choices(FIRST_SHEET, list);
-            (sheet.rules()[0].area, drawn, words, notes.collect::<Vec<_>>().join(" "))
+            let list = workbook.validation_at(FIRST_SHEET, at("A5")).unwrap();
+            let notes = sheet.notes_in(range("A1", "F9")).into_iter().map(|(at, _)| at.name());
+            let drawn = (chart.range(sheet), chart.place(sheet));
+            let words = workbook.typed_validation(FIRST_SHEET, list);
+            (sheet.rules()[0].range, drawn, words, notes.collect::<Vec<_>>().join(" "))
         };
         let before = seen(&document);
-        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         let after = seen(&document);
         assert_eq!((&after.0, &after.1, &after.2), (&before.0, &before.1, &before.2));
         assert_eq!((&*before.3, &*after.3), ("A2 F2", "F2 A5"));
         document.undo().unwrap();
         assert_eq!(seen(&document), before);
-        document.move_lines(FIRST_SHEET, Axis::Row, 4, 1, 9).unwrap();
-        let rule = document.workbook().sheet(FIRST_SHEET).unwrap().rules()[0].area;
-        assert_eq!(rule, area("A2", "A4"), "the moved row left the area");
+        document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 9).unwrap();
+        let rule = document.workbook().sheet(FIRST_SHEET).unwrap().rules()[0].range;
+        assert_eq!(rule, range("A2", "A4"), "the moved row left the area");
     }
 
     #[test]
@@ -385,9 +386,9 @@ mod tests {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.act_for(Author(1));
-        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         document.act_for(Author(2));
-        document.insert_lines(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
+        document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
         document.act_for(Author(1));
         document.undo().unwrap();
         assert_eq!((typed(&document, "A2"), typed(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
@@ -398,7 +399,7 @@ mod tests {
         for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
             let mut document = table();
             document.type_into(FIRST_SHEET, at("C4"), formula).unwrap();
-            document.arrange_rows(FIRST_SHEET, area("A2", "C5"), &[4, 2, 1, 3]).unwrap();
+            document.sort_rows(FIRST_SHEET, range("A2", "C5"), &[4, 2, 1, 3]).unwrap();
             assert_eq!(typed(&document, "C5"), sorted);
             document.undo().unwrap();
             assert_eq!(typed(&document, "C4"), formula);
@@ -412,8 +413,8 @@ mod tests {
         let mut document = table();
         let (ana, ben) = (Author(1), Author(2));
         document.act_for(ana);
-        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[4, 2, 3, 1]).unwrap();
-        document.arrange_rows(FIRST_SHEET, area("A2", "A5"), &[2, 1, 4, 3]).unwrap();
+        document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
+        document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[2, 1, 4, 3]).unwrap();
         document.act_for(ben);
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.type_into(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX};
+use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX};
 use yrs::Map;
 
 use super::inherited::inherited;
-use super::{Area, EditError, Position};
+use super::{CellRange, EditError, Position};
+use crate::action::DimensionRange;
 use crate::cell::{Cell, keeps_text};
 use crate::entry::Typed;
 use crate::format::{NumberFormat, NumberKind};
@@ -15,27 +16,99 @@ use crate::{CellKey, Edit, Sheet, SheetDocument, formula, key, read};
 
 impl SheetDocument {
     /// Enters typed text into a cell.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
+    /// [`EditError::Beyond`] if the cell is outside the sheet. Also if the sheet does not exist or the
+    /// document is broken.
     pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<Edit, EditError> {
         self.type_all(sheet, &[(at, typed)])
     }
 
     /// Enters typed texts into many cells in one step.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::type_into`], and [`EditError::TooLarge`] if there are too many cells.
     pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<Edit, EditError> {
         let mut edit = self.begin();
         self.type_within(&mut edit, sheet, typed)?;
         Ok(edit)
     }
 
+    /// Types texts into some cells, and puts exact values into others, in one step. Those keep their formats.
+    ///
+    /// # Errors
+    ///
+    /// A text is too long, a formula cannot be stored, or a cell lies beyond the sheet.
+    pub fn enter_values(
+        &mut self,
+        sheet: &str,
+        typed: &[(Position, &str)],
+        exact: Vec<(Position, Typed)>,
+    ) -> Result<Edit, EditError> {
+        let mut edit = self.begin();
+        self.enter_values_within(&mut edit, sheet, typed, exact)?;
+        Ok(edit)
+    }
+
+    /// Inserts new rows at this position, and enters values as [`SheetDocument::enter_values`] does. The rows
+    /// get ids of their own. So two replicas that add rows at the same time keep all of them.
+    ///
+    /// # Errors
+    ///
+    /// The rows are too many, or lie beyond the sheet. A value is refused; the caller checks them first.
+    pub fn add_rows(
+        &mut self,
+        sheet: &str,
+        rows: DimensionRange,
+        typed: &[(Position, &str)],
+        exact: Vec<(Position, Typed)>,
+    ) -> Result<Edit, EditError> {
+        if rows.count > SHEET_LINES_AT_ONCE_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let known = self.sheet(sheet)?.rows();
+        let before =
+            known.at(rows.at).filter(|_| rows.at + rows.count <= known.len()).ok_or(EditError::Beyond)?;
+        let mut edit = self.begin();
+        self.insert_before(&mut edit, sheet, rows.axis, before, rows.count)?;
+        self.enter_values_within(&mut edit, sheet, typed, exact)?;
+        Ok(edit)
+    }
+
+    fn enter_values_within(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        typed: &[(Position, &str)],
+        exact: Vec<(Position, Typed)>,
+    ) -> Result<(), EditError> {
+        if exact
+            .iter()
+            .any(|(_, value)| matches!(value, Typed::Text(text) if text.len() > CELL_TEXT_BYTES_MAX))
+        {
+            return Err(EditError::TooLarge);
+        }
+        self.type_within(edit, sheet, typed)?;
+        self.put_contents(edit, sheet, exact)
+    }
+
     /// Clears cells.
-    pub fn clear(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;
-        // Visits the cells of the area or the cells with content, whichever are fewer.
-        let mut filled: Vec<CellKey> = if area.cells() <= here.cells.len() {
-            let keys = area.positions().filter_map(|at| here.key_at(at.row, at.col));
+        // Visits the cells of the range or the cells with content, whichever are fewer.
+        let mut filled: Vec<CellKey> = if range.cells() <= here.cells.len() {
+            let keys = range.positions().filter_map(|at| here.key_at(at.row, at.col));
             keys.filter(|key| here.cells.contains_key(key)).collect()
         } else {
-            let is_inside = |key: &_| here.position(*key).is_some_and(|at| area.contains(at));
+            let is_inside = |key: &_| here.position(*key).is_some_and(|at| range.contains(at));
             here.cells.keys().filter(is_inside).collect()
         };
         filled.retain(|key| !here.rows.is_filtered(key.row));
@@ -99,7 +172,7 @@ impl SheetDocument {
         let looks = bare.iter().map(|(key, text)| (*key, inherited(text, &self.workbook, here)));
         let styles = looks.filter_map(|(key, format)| formatted(here, key, format)).collect();
         self.put_styles(edit, sheet, styles)?;
-        first.map_or(Ok(()), |at| self.fit_texts(edit, sheet, Area::cell(at)))
+        first.map_or(Ok(()), |at| self.fit_texts(edit, sheet, CellRange::cell(at)))
     }
 
     /// Sets the content of cells where it is different.
@@ -172,11 +245,11 @@ fn formatted(sheet: &Sheet, key: CellKey, format: Option<String>) -> Option<(Arc
 /// Returns true if a formula gets the format of its cells: the cell has no format, or one of a date that was
 /// typed there before.
 fn looks_as_its_cells(format: Option<&str>, before: Option<&Cell>) -> bool {
-    let was_moment = |code| {
-        NumberFormat::parse(code).number_kind() == NumberKind::Moment
+    let was_date_time = |code| {
+        NumberFormat::parse(code).number_kind() == NumberKind::DateTime
             && matches!(before, Some(Cell::Number(_)))
     };
-    format.is_none_or(was_moment)
+    format.is_none_or(was_date_time)
 }
 
 /// Converts a number that was typed into a cell with a percent format: 5 becomes 5%.
@@ -200,7 +273,7 @@ fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Opt
     let (format, kept) = (NumberFormat::parse(code), Some(code.to_owned()));
     let Some(written) = written else {
         return match format.number_kind() {
-            NumberKind::Moment | NumberKind::Percent | NumberKind::Fraction => (number, None),
+            NumberKind::DateTime | NumberKind::Percent | NumberKind::Fraction => (number, None),
             // The format for 1,200 is extended for 1234.56.
             _ if number.fract() != 0.0 && code.contains("#,##0") && !code.contains('.') => {
                 (number, Some(code.replace("#,##0", "#,##0.00")))
@@ -211,8 +284,8 @@ fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Opt
     let new = NumberFormat::parse(&written);
     let fits = match (format.number_kind(), new.number_kind()) {
         (NumberKind::General | NumberKind::Text, _) => false,
-        (NumberKind::Moment, new) => new == NumberKind::Moment,
-        (_, NumberKind::Moment) | (NumberKind::Currency, NumberKind::Percent) => false,
+        (NumberKind::DateTime, new) => new == NumberKind::DateTime,
+        (_, NumberKind::DateTime) | (NumberKind::Currency, NumberKind::Percent) => false,
         (NumberKind::Percent, new) => new == NumberKind::Percent,
         _ => true,
     };

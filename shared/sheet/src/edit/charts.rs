@@ -4,8 +4,8 @@ use shared::limits::{SHEET_CHARTS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::lines::base36;
-use super::{Area, EditError, Position};
+use super::dimensions::base36;
+use super::{CellRange, EditError, Position};
 use crate::chart::guess::Guess;
 use crate::chart::{self, ChartAction, ChartChange, USUAL_SIZE};
 use crate::{Edit, Sheet, SheetDocument, read};
@@ -21,7 +21,7 @@ impl SheetDocument {
     pub(crate) fn act_on_charts(&mut self, sheet: &str, action: &ChartAction) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
         match action {
-            ChartAction::Insert(area) => self.add_chart(sheet, new_chart(here, *area)),
+            ChartAction::Insert(range) => self.add_chart(sheet, new_chart(here, *range)),
             ChartAction::Change(id, change) => {
                 here.chart(id).ok_or(EditError::NoChart)?;
                 let changed = properties(here, change.clone())?;
@@ -69,16 +69,16 @@ impl SheetDocument {
 }
 
 /// Returns all properties of a new chart. It lies at the right of its cells, below other charts there.
-fn new_chart(here: &Sheet, selected: Area) -> ChartChange {
-    let Guess { area, kind, layout } = Guess::of(here, selected);
-    let mut at = Position { row: area.first_row, col: (area.last_col + 2).min(SHEET_COLS_MAX - 1) };
+fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
+    let Guess { range, kind, layout } = Guess::of(here, selected);
+    let mut at = Position { row: range.first_row, col: (range.last_col + 2).min(SHEET_COLS_MAX - 1) };
     while here.charts().any(|(_, other)| other.place(here) == at) && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX {
         at.row += ROWS_BETWEEN;
     }
     ChartChange {
         kind: Some(kind),
         title: None,
-        data: Some(area),
+        data: Some(range),
         layout: Some(layout),
         at: Some(at),
         size: Some(USUAL_SIZE),
@@ -88,8 +88,8 @@ fn new_chart(here: &Sheet, selected: Area) -> ChartChange {
 /// Returns the changed properties.
 pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties, EditError> {
     let cell = |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
-    let data = change.data.map(|area| -> Result<String, EditError> {
-        Ok(format!("{},{}", cell(area.first_row, area.first_col)?, cell(area.last_row, area.last_col)?))
+    let data = change.data.map(|range| -> Result<String, EditError> {
+        Ok(format!("{},{}", cell(range.first_row, range.first_col)?, cell(range.last_row, range.last_col)?))
     });
     let [width, height] = chart::sized(change.size.unwrap_or_default());
     let all = [
@@ -116,8 +116,8 @@ mod tests {
         Position::named(name).unwrap()
     }
 
-    fn area(from: &str, to: &str) -> Area {
-        Area::between(at(from), at(to))
+    fn range(from: &str, to: &str) -> CellRange {
+        CellRange::between(at(from), at(to))
     }
 
     fn sheet_of(rows: &[&str]) -> SheetDocument {
@@ -156,11 +156,11 @@ mod tests {
             (&["3", "1", "2"], "A1", (ChartKind::Column, (false, false, false))),
         ] {
             let mut document = sheet_of(rows);
-            act(&mut document, ChartAction::Insert(area(selected, selected)));
+            act(&mut document, ChartAction::Insert(range(selected, selected)));
             let (_, chart) = charts(&document).remove(0);
             let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
             assert_eq!((chart.kind, (header_row, header_col, series_in_rows)), (kind, layout), "{rows:?}");
-            let shown = chart.area(document.workbook().sheet(FIRST_SHEET).unwrap()).unwrap();
+            let shown = chart.range(document.workbook().sheet(FIRST_SHEET).unwrap()).unwrap();
             assert_eq!((shown.rows(), shown.first_row), (rows.len(), 0), "the whole table: {rows:?}");
         }
     }
@@ -168,15 +168,15 @@ mod tests {
     #[test]
     fn a_chart_follows_its_cells_and_undo_brings_it_back() {
         let mut document = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
-        act(&mut document, ChartAction::Insert(area("A1", "B3")));
-        document.insert_lines(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
-        document.insert_lines(FIRST_SHEET, Axis::Col, 0, 1).unwrap();
+        act(&mut document, ChartAction::Insert(range("A1", "B3")));
+        document.insert_dimension(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
+        document.insert_dimension(FIRST_SHEET, Axis::Col, 0, 1).unwrap();
         let (id, chart) = charts(&document).remove(0);
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        assert_eq!((chart.area(sheet), chart.place(sheet)), (Some(area("B1", "C5")), at("E1")));
-        document.delete_lines(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
+        assert_eq!((chart.range(sheet), chart.place(sheet)), (Some(range("B1", "C5")), at("E1")));
+        document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        assert_eq!((chart.area(sheet), chart.place(sheet)), (None, at("E1")));
+        assert_eq!((chart.range(sheet), chart.place(sheet)), (None, at("E1")));
         act(&mut document, ChartAction::Delete(id.clone()));
         assert_eq!(charts(&document), []);
         document.undo().unwrap();
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn two_people_change_one_chart_and_a_deleted_one_stays_deleted() {
         let mut ana = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
-        act(&mut ana, ChartAction::Insert(area("A1", "B3")));
+        act(&mut ana, ChartAction::Insert(range("A1", "B3")));
         let all = ana.document().encode_since(&StateVector::new()).unwrap();
         let mut ben = SheetDocument::load(8, &all).unwrap();
         let id = charts(&ben).remove(0).0;
@@ -215,7 +215,7 @@ mod tests {
         #[test]
         fn any_stored_text_does_no_harm(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
             let mut document = sheet_of(&["Item|Price", "Tea|3"]);
-            act(&mut document, ChartAction::Insert(area("A1", "B2")));
+            act(&mut document, ChartAction::Insert(range("A1", "B2")));
             let id = charts(&document).remove(0).0;
             let names = ["kind", "title", "data", "layout", "at", "size"];
             for (at, name) in names.into_iter().enumerate() {

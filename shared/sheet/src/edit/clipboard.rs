@@ -1,4 +1,4 @@
-//! Copies and pastes areas. Inside the document, formulas and styles are copied. From other programs, the
+//! Copies and pastes ranges. Inside the document, formulas and styles are copied. From other programs, the
 //! content of tables is pasted.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use shared::limits::{
 use super::cells::{as_share, shared_key};
 use super::merges::{carried, merges_in};
 use super::moving::Cut;
-use super::{Area, EditError, Position};
+use super::{CellRange, EditError, Position};
 use crate::cell::Cell;
 use crate::entry::Typed;
 use crate::style::Style;
@@ -26,7 +26,7 @@ struct Source {
     formula: Arc<str>,
 }
 
-/// A copied or cut area.
+/// A copied or cut range.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Clipboard {
     /// Positions of the copied rows. Rows that a filter leaves out are not copied.
@@ -36,7 +36,7 @@ pub struct Clipboard {
     /// Content and style of each cell, row by row. Formulas are in the form in which they are shown.
     cells: Vec<(Typed, Option<Style>)>,
     /// Merged cells among them. There are none if a filter leaves out rows.
-    merges: Vec<Area>,
+    merges: Vec<CellRange>,
     sheet: SheetId,
     /// Sources of the formulas, by their index in `cells`.
     sources: BTreeMap<usize, Source>,
@@ -50,34 +50,34 @@ impl Clipboard {
         self.cut.is_some()
     }
 
-    /// Returns the current area of the cut cells, if all of them are in this sheet.
-    pub fn cut_from(&self, sheet: &Sheet) -> Option<Area> {
-        self.cut.as_ref()?.area(sheet)
+    /// Returns the current range of the cut cells, if all of them are in this sheet.
+    pub fn cut_from(&self, sheet: &Sheet) -> Option<CellRange> {
+        self.cut.as_ref()?.range(sheet)
     }
 
-    /// Returns the cells that one copy fills when it is pasted into an area.
-    pub fn placed(&self, into: Area) -> Area {
+    /// Returns the cells that one copy fills when it is pasted into a range.
+    pub fn placed(&self, into: CellRange) -> CellRange {
         let (last_row, last_col) =
             (into.first_row + self.rows.len().max(1) - 1, into.first_col + self.cols - 1);
-        Area { last_row, last_col, ..into }
+        CellRange { last_row, last_col, ..into }
     }
 
-    /// Returns the area that was copied, up to its last cell with content.
-    pub fn source(&self, area: Area) -> Area {
-        let last_row = self.rows.last().copied().unwrap_or(area.first_row);
-        Area { last_row, last_col: area.first_col + self.cols - 1, ..area }
+    /// Returns the range that was copied, up to its last cell with content.
+    pub fn source(&self, range: CellRange) -> CellRange {
+        let last_row = self.rows.last().copied().unwrap_or(range.first_row);
+        CellRange { last_row, last_col: range.first_col + self.cols - 1, ..range }
     }
 }
 
 /// The rows that pasted cells reach. With a filter, these are only the rows that it shows.
 struct Landing {
-    into: Area,
+    into: CellRange,
     rows: Option<Vec<usize>>,
 }
 
 impl Landing {
-    /// Finds the rows from the start of an area on, at least this number.
-    fn of(sheet: &Sheet, into: Area, count: usize) -> Landing {
+    /// Finds the rows from the start of a range on, at least this number.
+    fn of(sheet: &Sheet, into: CellRange, count: usize) -> Landing {
         if !sheet.rows.has_filter() {
             return Landing { into, rows: None };
         }
@@ -86,10 +86,10 @@ impl Landing {
         let rows: Vec<usize> = sheet.rows.unfiltered(into.first_row..sheet.rows.len()).take(count).collect();
         let inside = rows.partition_point(|row| *row <= into.last_row);
         let last_row = if is_whole { into.last_row } else { inside.max(1) - 1 };
-        Landing { into: Area { first_row: 0, last_row, ..into }, rows: Some(rows) }
+        Landing { into: CellRange { first_row: 0, last_row, ..into }, rows: Some(rows) }
     }
 
-    /// Returns the position of a cell that is placed in the area `into`.
+    /// Returns the position of a cell that is placed in the range `into`.
     fn at(&self, at: Position) -> Position {
         let beyond = SHEET_ROWS_MAX;
         let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
@@ -97,25 +97,30 @@ impl Landing {
     }
 
     /// The same for merged cells. `None` if rows would come between them.
-    fn area(&self, area: Area) -> Option<Area> {
+    fn range(&self, range: CellRange) -> Option<CellRange> {
         let [first_row, last_row] =
-            [area.first_row, area.last_row].map(|row| self.at(Position { row, col: 0 }).row);
-        Some(Area { first_row, last_row, ..area }).filter(|landed| landed.rows() == area.rows())
+            [range.first_row, range.last_row].map(|row| self.at(Position { row, col: 0 }).row);
+        Some(CellRange { first_row, last_row, ..range }).filter(|landed| landed.rows() == range.rows())
     }
 }
 
 impl SheetDocument {
-    /// Copies an area. Whole rows and columns are copied up to the last cell with content.
-    pub fn copy(&self, sheet: &str, area: Area) -> Result<Clipboard, EditError> {
+    /// Copies a range. Whole rows and columns are copied up to the last cell with content.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
+    /// cells.
+    pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
-        let area = filled(here, area);
-        if area.cells() > SHEET_CELLS_MAX {
+        let range = filled(here, range);
+        if range.cells() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let rows: Vec<usize> = here.rows.unfiltered(area.first_row..area.last_row + 1).collect();
+        let rows: Vec<usize> = here.rows.unfiltered(range.first_row..range.last_row + 1).collect();
         let places = rows
             .iter()
-            .flat_map(|row| (area.first_col..=area.last_col).map(move |col| Position { row: *row, col }));
+            .flat_map(|row| (range.first_col..=range.last_col).map(move |col| Position { row: *row, col }));
         let places: Vec<Position> = places.collect();
         let source = |(n, at): (usize, &Position)| {
             let cell = here.key_at(at.row, at.col)?;
@@ -128,10 +133,10 @@ impl SheetDocument {
             sheet: here.id().clone(),
             sources: places.iter().enumerate().filter_map(source).collect(),
             cells: places.into_iter().map(|at| self.content(here, at)).collect(),
-            merges: if rows.len() == area.rows() { merges_in(here, area) } else { Vec::new() },
+            merges: if rows.len() == range.rows() { merges_in(here, range) } else { Vec::new() },
             rows,
-            first_col: area.first_col,
-            cols: area.cols(),
+            first_col: range.first_col,
+            cols: range.cols(),
             cut: None,
         })
     }
@@ -149,17 +154,29 @@ impl SheetDocument {
         (typed, here.style(key).cloned())
     }
 
-    /// Cuts an area. Its cells move when it is pasted for the first time.
-    pub fn cut(&self, sheet: &str, area: Area) -> Result<Clipboard, EditError> {
+    /// Cuts a range. Its cells move when it is pasted for the first time.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
+    /// cells.
+    pub fn cut(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
-        let cut = Some(Cut::of(here, area));
-        Ok(Clipboard { cut, ..self.copy(sheet, area)? })
+        let cut = Some(Cut::of(here, range));
+        Ok(Clipboard { cut, ..self.copy(sheet, range)? })
     }
 
-    /// Pastes into an area, starting at its first cell. If several copies fill the area exactly, it is filled
-    /// with copies. References without `$` move. Cut cells are moved themselves, and references to them
-    /// follow.
-    pub fn paste(&mut self, sheet: &str, into: Area, copied: &Clipboard) -> Result<Edit, EditError> {
+    /// Pastes into a range, starting at its first cell. If several copies fill the range exactly, it is
+    /// filled with copies. References without `$` move. Cut cells are moved themselves, and references to
+    /// them follow.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
+    /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed.
+    /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also if the sheet does not
+    /// exist or the document is broken.
+    pub fn paste(&mut self, sheet: &str, into: CellRange, copied: &Clipboard) -> Result<Edit, EditError> {
         if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
             return self.move_cells(sheet, Position { row: into.first_row, col: into.first_col }, cut);
         }
@@ -177,7 +194,7 @@ impl SheetDocument {
         let mut merges = Vec::new();
         for first in tiles {
             merges.extend(
-                copied.merges.iter().filter_map(|merged| landing.area(carried(*merged, from, first))),
+                copied.merges.iter().filter_map(|merged| landing.range(carried(*merged, from, first))),
             );
             let way = |to: usize, from: usize| to as isize - from as isize;
             for (n, (cell, style)) in copied.cells.iter().enumerate() {
@@ -228,19 +245,34 @@ impl SheetDocument {
     }
 
     /// Pastes text with tabs from another program. Each field is read as if it were typed.
-    pub fn paste_text(&mut self, sheet: &str, into: Area, text: &str) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
+    /// a cell has an invalid formula. Also if the sheet does not exist or the document is broken.
+    pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<Edit, EditError> {
         let table = Table::from_text(text, self.workbook.input_context())?;
         self.paste_table(sheet, into, &table)
     }
 
     /// Pastes the tables in HTML from another program, with exact values if the HTML has them. Returns `None`
     /// if there is no table.
-    pub fn paste_html(&mut self, sheet: &str, into: Area, html: &str) -> Result<Option<Edit>, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
+    /// a cell has an invalid formula. Also if the sheet does not exist or the document is broken.
+    pub fn paste_html(
+        &mut self,
+        sheet: &str,
+        into: CellRange,
+        html: &str,
+    ) -> Result<Option<Edit>, EditError> {
         let table = Table::from_html(html, self.workbook.input_context())?;
         table.map(|table| self.paste_table(sheet, into, &table)).transpose()
     }
 
-    fn paste_table(&mut self, sheet: &str, into: Area, table: &Table) -> Result<Edit, EditError> {
+    fn paste_table(&mut self, sheet: &str, into: CellRange, table: &Table) -> Result<Edit, EditError> {
         let landing = Landing::of(self.sheet(sheet)?, into, table.rows);
         let tiles = tiles(landing.into, table.rows, table.cols)?;
         check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;
@@ -278,10 +310,10 @@ impl SheetDocument {
     }
 }
 
-/// Removes the rows and columns after the last cell from an area that reaches the end of the sheet.
-pub(super) fn filled(sheet: &Sheet, area: Area) -> Area {
+/// Removes the rows and columns after the last cell from a range that reaches the end of the sheet.
+pub(super) fn filled(sheet: &Sheet, range: CellRange) -> CellRange {
     // Whole rows or columns that are merged would make every copy of them too large.
-    let merges = merges_in(sheet, area)
+    let merges = merges_in(sheet, range)
         .into_iter()
         .filter(|merged| merged.rows() < SHEET_ROWS_MAX && merged.cols() < SHEET_COLS_MAX);
     let (rows, cols) = merges.fold(sheet.used(), |(rows, cols), merged| {
@@ -291,16 +323,16 @@ pub(super) fn filled(sheet: &Sheet, area: Area) -> Area {
         true => used.max(first + 1) - 1,
         false => last,
     };
-    Area {
-        last_row: last(area.first_row, area.last_row, SHEET_ROWS_MAX, rows),
-        last_col: last(area.first_col, area.last_col, SHEET_COLS_MAX, cols),
-        ..area
+    CellRange {
+        last_row: last(range.first_row, range.last_row, SHEET_ROWS_MAX, rows),
+        last_col: last(range.first_col, range.last_col, SHEET_COLS_MAX, cols),
+        ..range
     }
 }
 
 /// Returns the first cell of each copy when a block of cells is pasted. Whole rows and columns get only one
 /// copy, because they were selected by a click on a header.
-fn tiles(into: Area, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
+fn tiles(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
     let (rows, cols) = (rows.max(1), cols.max(1));
     let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };
     let width = if into.last_col + 1 == SHEET_COLS_MAX { cols } else { into.cols() };

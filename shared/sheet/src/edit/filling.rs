@@ -3,7 +3,7 @@
 use shared::limits::SHEET_CELLS_MAX;
 
 use super::clipboard::{check_length, filled};
-use super::{Area, EditError, Position};
+use super::{CellRange, EditError, Position};
 use crate::entry::Typed;
 use crate::series::{Given, Series};
 use crate::style::Style;
@@ -12,11 +12,17 @@ use crate::{Edit, Sheet, SheetDocument, formula};
 impl SheetDocument {
     /// Continues the cells of `from` in the rest of `into`, which is longer in one direction. With `copies`,
     /// all cells repeat. Rows that a filter leaves out are neither read nor filled.
-    pub fn continue_cells(
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`] if `into`
+    /// reaches outside the sheet, [`EditError::Formula`] if a copied formula is invalid. Also if the sheet
+    /// does not exist or the document is broken.
+    pub fn autofill(
         &mut self,
         sheet: &str,
-        from: Area,
-        into: Area,
+        from: CellRange,
+        into: CellRange,
         copies: bool,
     ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
@@ -85,11 +91,11 @@ impl SheetDocument {
 
 impl Sheet {
     /// Returns the last row to which a double click at the fill handle fills: as far as the column beside the
-    /// area has content. The left one counts first.
-    pub fn fill_end(&self, area: Area) -> Option<usize> {
+    /// range has content. The left one counts first.
+    pub fn fill_end(&self, range: CellRange) -> Option<usize> {
         let is_filled = |row: usize, col: usize| self.cell_at(row, col).is_some();
-        let beside = [area.first_col.checked_sub(1), Some(area.last_col + 1)];
-        let col = beside.into_iter().flatten().find(|col| is_filled(area.last_row + 1, *col))?;
-        (area.last_row + 1..self.rows.len()).take_while(|row| is_filled(*row, col)).last()
+        let beside = [range.first_col.checked_sub(1), Some(range.last_col + 1)];
+        let col = beside.into_iter().flatten().find(|col| is_filled(range.last_row + 1, *col))?;
+        (range.last_row + 1..self.rows.len()).take_while(|row| is_filled(*row, col)).last()
     }
 }

@@ -6,8 +6,8 @@ use shared::limits::{FILTER_BYTES_MAX, SHEET_LINES_AT_ONCE_MAX, SHEET_SIZE_RUNS_
 use yrs::Any;
 
 use super::{Axis, EditError};
+use crate::dimension::{Dimension, DimensionKey};
 use crate::filter::{Filter, OwnFilters};
-use crate::lines::{Line, Lines};
 use crate::{Edit, SheetDocument};
 
 /// New attributes of lines. `None` removes one.
@@ -20,11 +20,16 @@ impl SheetDocument {
     }
 
     /// Replaces the filter for everybody. `hidden` are the rows that it leaves out.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if a condition is too long, or the hidden rows are too many or too scattered.
+    /// Also if the sheet does not exist or the document is broken.
     pub fn filter_for_all(
         &mut self,
         sheet: &str,
         filter: Option<&Filter>,
-        hidden: &[Line],
+        hidden: &[DimensionKey],
     ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
         let (rows, cols) = (here.rows(), here.cols());
@@ -41,14 +46,15 @@ impl SheetDocument {
         });
         let mut of_rows = descriptions(rows, header.into_iter().collect());
         let conditions = filter.into_iter().flat_map(|filter| &filter.conditions);
-        let conditions: Vec<(Line, String)> = conditions.map(|(col, one)| (*col, one.to_json())).collect();
+        let conditions: Vec<(DimensionKey, String)> =
+            conditions.map(|(col, one)| (*col, one.to_json())).collect();
         if conditions.iter().any(|(_, json)| json.len() > FILTER_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
         let of_cols = descriptions(cols, conditions);
-        let (before, after): (BTreeSet<Line>, BTreeSet<Line>) =
+        let (before, after): (BTreeSet<DimensionKey>, BTreeSet<DimensionKey>) =
             (rows.filtered().collect(), hidden.iter().copied().collect());
-        let key = |row: &Line| format!("{}/q", rows.id(*row));
+        let key = |row: &DimensionKey| format!("{}/q", rows.id(*row));
         of_rows.extend(before.difference(&after).map(|row| (key(row), None)));
         of_rows.extend(after.difference(&before).map(|row| (key(row), Some(Any::Bool(true)))));
         let mut edit = self.begin();
@@ -59,10 +65,10 @@ impl SheetDocument {
 }
 
 /// Returns the changes that replace all descriptions of filters in these lines.
-fn descriptions(lines: &Lines, new: Vec<(Line, String)>) -> Put {
-    let key = |line: Line| format!("{}/f", lines.id(line));
+fn descriptions(lines: &Dimension, new: Vec<(DimensionKey, String)>) -> Put {
+    let key = |line: DimensionKey| format!("{}/f", lines.id(line));
     // A careless program may have stored thousands of them.
-    let (new, known): (BTreeMap<Line, String>, BTreeMap<Line, &str>) =
+    let (new, known): (BTreeMap<DimensionKey, String>, BTreeMap<DimensionKey, &str>) =
         (new.into_iter().collect(), lines.filters().collect());
     let gone = known.keys().filter(|line| !new.contains_key(*line));
     let mut put: Put = gone.map(|line| (key(*line), None)).collect();

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_FITTED_CELLS_MAX};
+use ts_rs::TS;
 use yrs::{Any, Map};
 
 use super::merges::filled;
-use super::{Area, Axis, EditError};
+use super::{Axis, CellRange, EditError};
 use crate::style::{Align, Border, Borders, Style, VerticalAlign};
-use crate::{Cell, Edit, Line, SheetDocument, key, read};
+use crate::{Cell, DimensionKey, Edit, SheetDocument, key, read};
 
 /// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum StyleChange {
     /// Colour of the letters, `#rrggbb`. `None` for the usual one.
@@ -33,15 +34,15 @@ pub enum StyleChange {
     Clear,
 }
 
-/// Sides of the cells in an area.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+/// Sides of the cells in a range.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Sides {
     /// All sides of all cells.
     All,
-    /// The outline of the area.
+    /// The outline of the range.
     Outer,
-    /// All sides inside the area.
+    /// All sides inside the range.
     Inner,
     /// Above the first row.
     Top,
@@ -79,15 +80,20 @@ impl StyleChange {
 
 impl SheetDocument {
     /// Changes the look of cells in one step.
-    pub fn format(&mut self, sheet: &str, area: Area, change: &StyleChange) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
+    /// many cells or a style gets too long. Also if the sheet does not exist or the document is broken.
+    pub fn format(&mut self, sheet: &str, range: CellRange, change: &StyleChange) -> Result<Edit, EditError> {
         let mut edit = self.begin();
         if let StyleChange::Borders(sides, line) = change {
-            self.put_borders(&mut edit, sheet, area, *sides, line.as_ref())?;
+            self.put_borders(&mut edit, sheet, range, *sides, line.as_ref())?;
             return Ok(edit);
         }
-        self.restyle_within(&mut edit, sheet, area, |style| change.apply(style))?;
+        self.restyle_within(&mut edit, sheet, range, |style| change.apply(style))?;
         if *change == StyleChange::Wrap(true) {
-            self.fit_texts(&mut edit, sheet, area)?;
+            self.fit_texts(&mut edit, sheet, range)?;
         }
         Ok(edit)
     }
@@ -96,63 +102,68 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        area: Area,
+        range: CellRange,
         sides: Sides,
         line: Option<&Border>,
     ) -> Result<(), EditError> {
-        // Some of the areas below are smaller. So the whole one is refused before anything is changed.
-        let is_whole = area.last_row + 1 == Axis::Row.lines() || area.last_col + 1 == Axis::Col.lines();
-        if !is_whole && area.cells() > SHEET_CELLS_MAX {
+        // Some of the ranges below are smaller. So the whole one is refused before anything is changed.
+        let is_whole = range.last_row + 1 == Axis::Row.lines() || range.last_col + 1 == Axis::Col.lines();
+        if !is_whole && range.cells() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let mut put = |area: Area, side: Side, line: Option<&Border>| {
-            self.restyle_within(edit, sheet, area, |style| *side(&mut style.borders) = line.cloned())
+        let mut put = |range: CellRange, side: Side, line: Option<&Border>| {
+            self.restyle_within(edit, sheet, range, |style| *side(&mut style.borders) = line.cloned())
         };
-        let Area { first_row, first_col, last_row, last_col } = area;
+        let CellRange { first_row, first_col, last_row, last_col } = range;
         // A line at the end of the sheet would make the last row a used one.
         let (ends_down, ends_right) = (last_row + 1 == Axis::Row.lines(), last_col + 1 == Axis::Col.lines());
         if matches!(sides, Sides::All | Sides::Inner) {
             // Both neighbours have a line between them. So only one of them gets it here.
             if first_row < last_row {
                 let above = if ends_down { last_row } else { last_row - 1 };
-                put(Area { last_row: above, ..area }, BOTTOM, line)?;
-                put(Area { first_row: first_row + 1, ..area }, TOP, None)?;
+                put(CellRange { last_row: above, ..range }, BOTTOM, line)?;
+                put(CellRange { first_row: first_row + 1, ..range }, TOP, None)?;
             }
             if first_col < last_col {
                 let before = if ends_right { last_col } else { last_col - 1 };
-                put(Area { last_col: before, ..area }, RIGHT, line)?;
-                put(Area { first_col: first_col + 1, ..area }, LEFT, None)?;
+                put(CellRange { last_col: before, ..range }, RIGHT, line)?;
+                put(CellRange { first_col: first_col + 1, ..range }, LEFT, None)?;
             }
         }
         let is_edge = |side| matches!(sides, Sides::All | Sides::Outer) || sides == side;
         if is_edge(Sides::Top) {
-            put(Area { last_row: first_row, ..area }, TOP, line)?;
+            put(CellRange { last_row: first_row, ..range }, TOP, line)?;
             if let Some(above) = first_row.checked_sub(1) {
-                put(Area { first_row: above, last_row: above, ..area }, BOTTOM, None)?;
+                put(CellRange { first_row: above, last_row: above, ..range }, BOTTOM, None)?;
             }
         }
         if is_edge(Sides::Left) {
-            put(Area { last_col: first_col, ..area }, LEFT, line)?;
+            put(CellRange { last_col: first_col, ..range }, LEFT, line)?;
             if let Some(before) = first_col.checked_sub(1) {
-                put(Area { first_col: before, last_col: before, ..area }, RIGHT, None)?;
+                put(CellRange { first_col: before, last_col: before, ..range }, RIGHT, None)?;
             }
         }
         if is_edge(Sides::Bottom) && !ends_down {
-            put(Area { first_row: last_row, ..area }, BOTTOM, line)?;
-            put(Area { first_row: last_row + 1, last_row: last_row + 1, ..area }, TOP, None)?;
+            put(CellRange { first_row: last_row, ..range }, BOTTOM, line)?;
+            put(CellRange { first_row: last_row + 1, last_row: last_row + 1, ..range }, TOP, None)?;
         }
         if is_edge(Sides::Right) && !ends_right {
-            put(Area { first_col: last_col, ..area }, RIGHT, line)?;
-            put(Area { first_col: last_col + 1, last_col: last_col + 1, ..area }, LEFT, None)?;
+            put(CellRange { first_col: last_col, ..range }, RIGHT, line)?;
+            put(CellRange { first_col: last_col + 1, last_col: last_col + 1, ..range }, LEFT, None)?;
         }
         Ok(())
     }
 
     /// Makes rows high enough for their texts of several lines. Rows never get lower.
-    pub(super) fn fit_texts(&mut self, edit: &mut Edit, sheet: &str, area: Area) -> Result<(), EditError> {
+    pub(super) fn fit_texts(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        range: CellRange,
+    ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let mut heights: BTreeMap<Line, f64> = BTreeMap::new();
-        for at in filled(here, area).into_iter().take(SHEET_FITTED_CELLS_MAX) {
+        let mut heights: BTreeMap<DimensionKey, f64> = BTreeMap::new();
+        for at in filled(here, range).into_iter().take(SHEET_FITTED_CELLS_MAX) {
             let Some(key) = here.key_at(at.row, at.col) else { continue };
             let Some(Cell::Text(text)) = here.cell(key) else { continue };
             let is_wrapped = text.contains('\n') || here.style(key).is_some_and(|style| style.wrap);
@@ -225,14 +236,14 @@ mod tests {
     use crate::Position;
     use crate::genesis::FIRST_SHEET;
 
-    fn area(from: &str, to: &str) -> Area {
-        Area::between(Position::named(from).unwrap(), Position::named(to).unwrap())
+    fn range(from: &str, to: &str) -> CellRange {
+        CellRange::between(Position::named(from).unwrap(), Position::named(to).unwrap())
     }
 
     /// The sides of the cells with a line, such as `A1:tl`.
     fn lines(document: &SheetDocument) -> String {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        let cells = area("A1", "D4").positions().filter_map(|at| {
+        let cells = range("A1", "D4").positions().filter_map(|at| {
             let mut borders = sheet.style(sheet.key_at(at.row, at.col)?)?.borders.clone();
             let sides = [("t", TOP), ("r", RIGHT), ("b", BOTTOM), ("l", LEFT)];
             let sides: String = sides
@@ -249,7 +260,7 @@ mod tests {
     fn two_cells_share_the_line_between_them() {
         let mut document = SheetDocument::new(1).unwrap();
         let mut draw = |from: &str, to: &str, sides, line: Option<Border>| {
-            document.format(FIRST_SHEET, area(from, to), &StyleChange::Borders(sides, line)).unwrap();
+            document.format(FIRST_SHEET, range(from, to), &StyleChange::Borders(sides, line)).unwrap();
             lines(&document)
         };
         let line = || Some(Border::default());
@@ -264,11 +275,11 @@ mod tests {
     #[test]
     fn lines_around_a_whole_column_leave_room_for_more_rows() {
         let mut document = SheetDocument::new(1).unwrap();
-        let column = Area { first_row: 0, last_row: Axis::Row.lines() - 1, first_col: 1, last_col: 1 };
+        let column = CellRange { first_row: 0, last_row: Axis::Row.lines() - 1, first_col: 1, last_col: 1 };
         let around = StyleChange::Borders(Sides::All, Some(Border::default()));
         document.format(FIRST_SHEET, column, &around).unwrap();
         assert_eq!(lines(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");
-        document.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+        document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
     }
 
     #[test]
@@ -280,7 +291,7 @@ mod tests {
             document.workbook().sheet(FIRST_SHEET).unwrap().rows().sizes().next().map(|(_, size)| size)
         };
         assert_eq!(height(&document), None);
-        document.format(FIRST_SHEET, Area::cell(at), &StyleChange::Wrap(true)).unwrap();
+        document.format(FIRST_SHEET, CellRange::cell(at), &StyleChange::Wrap(true)).unwrap();
         assert_eq!(height(&document), Some(86.0));
         document.type_into(FIRST_SHEET, at, "Delivery\nand\nmounting\nof\nthe worktop").unwrap();
         assert_eq!(height(&document), Some(106.0));

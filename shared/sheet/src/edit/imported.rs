@@ -1,5 +1,6 @@
 //! Fills a new document with the content of a file.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustidocs_document::people::person::Person;
@@ -11,14 +12,19 @@ use yrs::{Any, Map};
 
 use super::cells::shared_key;
 use super::{Axis, EditError};
-use crate::action::LineRange;
-use crate::book::{Book, BookCell, BookChart, BookLines, BookList, BookNote, BookSheet};
+use crate::action::DimensionRange;
 use crate::cell::Cell;
-use crate::choices::Source;
 use crate::entry::Typed;
+use crate::imported_workbook::{
+    ImportedCell, ImportedChart, ImportedDimension, ImportedNote, ImportedSheet, ImportedValidation,
+    ImportedWorkbook,
+};
 use crate::names::is_usable_name;
 use crate::read::{self, ALL};
-use crate::{ChartChange, Edit, SheetDocument, SheetId, formula, key, notes};
+use crate::validation::Source;
+use crate::{
+    CellRange, ChartChange, Edit, Position, Sheet, SheetDocument, SheetId, Workbook, formula, key, notes,
+};
 
 /// Approximate length of an entry of a map in an update, without its key and text, bytes.
 const ENTRY_BYTES: usize = 16;
@@ -45,11 +51,48 @@ pub struct NotTaken {
 
 impl SheetDocument {
     /// Fills a new document. The edit has many short updates, so that nobody waits long for one of them.
-    pub fn import(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
-        self.without_history(|document| document.import_book(book))
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit,
+    /// [`EditError::Broken`] if the document is broken. The document may then be partly filled.
+    pub fn import(&mut self, book: &ImportedWorkbook) -> Result<(Edit, NotTaken), EditError> {
+        self.without_undo(|document| document.import_book(book))
     }
 
-    fn import_book(&mut self, book: &Book) -> Result<(Edit, NotTaken), EditError> {
+    /// Replaces all sheets and names by those of another workbook. Nobody can undo it.
+    ///
+    /// # Errors
+    ///
+    /// The other workbook is too large. A part of it may be in the document then, which must be discarded.
+    pub fn replace_by(&mut self, other: &Workbook) -> Result<Edit, EditError> {
+        let content = |sheet: &Sheet, key| match sheet.cell(key) {
+            Some(Cell::Number(number)) => Typed::Number(*number, None),
+            Some(Cell::Text(text)) => Typed::Text(text.to_string()),
+            Some(Cell::Bool(value)) => Typed::Bool(*value),
+            Some(Cell::Formula(_)) | None => Typed::Nothing,
+        };
+        let book = ImportedWorkbook::of(other, &BTreeMap::new(), content, |_| Vec::new());
+        self.without_undo(|document| {
+            let old: Vec<SheetId> =
+                document.workbook.sheets().iter().map(|sheet| sheet.id().clone()).collect();
+            let names: Vec<String> = document.workbook.names.keys().cloned().collect();
+            let (new, mut edit) = document.add_sheet(None)?;
+            for name in names {
+                edit.extend(document.define_name(&new, &name, "")?);
+            }
+            for sheet in old {
+                // A deleted sheet keeps its cells, and the document would grow with each replacement.
+                let last = Position { row: Axis::Row.lines() - 1, col: Axis::Col.lines() - 1 };
+                edit.extend(document.clear(&sheet, CellRange::between(Position::default(), last))?);
+                edit.extend(document.delete_sheet(&sheet)?);
+            }
+            edit.extend(document.import_book(&book)?.0);
+            Ok(edit)
+        })
+    }
+
+    fn import_book(&mut self, book: &ImportedWorkbook) -> Result<(Edit, NotTaken), EditError> {
         let (mut edit, mut not_taken) = (self.begin(), NotTaken::default());
         // The formulas need all sheets.
         let ids = self.make_sheets(&mut edit, &book.sheets)?;
@@ -64,7 +107,7 @@ impl SheetDocument {
             self.put_merges(&mut edit, id, &sheet.merges)?;
             not_taken.formulas += self.import_cells(&mut edit, id, &sheet.cells)?;
             for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
-                let frozen = self.freeze_lines(id, axis, count)?;
+                let frozen = self.freeze_dimension(id, axis, count)?;
                 edit.updates.extend(frozen.updates);
                 edit.changes.extend(frozen.changes);
             }
@@ -75,8 +118,8 @@ impl SheetDocument {
             for chart in &sheet.charts {
                 not_taken.charts += refused(&mut edit, self.import_chart(id, chart))?;
             }
-            for (area, rule) in &sheet.rules {
-                not_taken.rules += refused(&mut edit, self.add_rule(id, *area, rule))?;
+            for (range, rule) in &sheet.rules {
+                not_taken.rules += refused(&mut edit, self.add_rule(id, *range, rule))?;
             }
             for list in &sheet.lists {
                 not_taken.lists += refused(&mut edit, self.import_list(id, list))?;
@@ -85,7 +128,7 @@ impl SheetDocument {
         Ok((edit, not_taken))
     }
 
-    fn import_chart(&mut self, sheet: &str, chart: &BookChart) -> Result<Edit, EditError> {
+    fn import_chart(&mut self, sheet: &str, chart: &ImportedChart) -> Result<Edit, EditError> {
         let chart = ChartChange {
             kind: Some(chart.kind),
             title: Some(chart.title.clone()),
@@ -97,8 +140,8 @@ impl SheetDocument {
         self.add_chart(sheet, chart)
     }
 
-    fn import_list(&mut self, sheet: &str, list: &BookList) -> Result<Edit, EditError> {
-        // `set_choices` would look through all lists first.
+    fn import_list(&mut self, sheet: &str, list: &ImportedValidation) -> Result<Edit, EditError> {
+        // `set_validation` would look through all lists first.
         if self.workbook.choices.len() >= CHOICES_MAX {
             return Err(EditError::TooLarge);
         }
@@ -110,10 +153,10 @@ impl SheetDocument {
                 cells.clone()
             }
         };
-        self.set_choices(sheet, list.area, &typed, list.strict)
+        self.set_validation(sheet, list.range, &typed, list.strict)
     }
 
-    fn make_sheets(&mut self, edit: &mut Edit, sheets: &[BookSheet]) -> Result<Vec<SheetId>, EditError> {
+    fn make_sheets(&mut self, edit: &mut Edit, sheets: &[ImportedSheet]) -> Result<Vec<SheetId>, EditError> {
         let mut ids = Vec::with_capacity(sheets.len());
         for sheet in sheets {
             let name = sheet.name.replace(|c: char| c.is_control() || "[]*?:/\\!⟦⟧".contains(c), " ");
@@ -143,12 +186,12 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        lines: &[BookLines],
+        lines: &[ImportedDimension],
         styles: &[Arc<str>],
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let (mut rows, mut cols, mut looks): (Entries, Entries, Entries) = Default::default();
-        for BookLines { range, size, hidden, style } in lines {
+        for ImportedDimension { range, size, hidden, style } in lines {
             let style = style.and_then(|style| styles.get(style));
             if let Some(json) = style.filter(|_| range.count == range.axis.lines()) {
                 looks.push((format!("{ALL}:{ALL}").into(), Any::String(json.clone())));
@@ -183,11 +226,11 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        groups: &[(LineRange, bool)],
+        groups: &[(DimensionRange, bool)],
     ) -> Result<(), EditError> {
         for (axis, part) in [(Axis::Row, key::ROW_ATTRIBUTES), (Axis::Col, key::COL_ATTRIBUTES)] {
             let here = self.sheet(sheet)?.lines(axis);
-            let entry = |(lines, collapsed): &(LineRange, bool)| {
+            let entry = |(lines, collapsed): &(DimensionRange, bool)| {
                 let ends = (here.at(lines.at)?, here.at(lines.at + lines.count - 1)?);
                 Some((here.group_key(ends).into(), Any::Bool(*collapsed)))
             };
@@ -202,7 +245,7 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        from: &BookSheet,
+        from: &ImportedSheet,
         styles: &[Arc<str>],
     ) -> Result<(), EditError> {
         if from.styles.len() > SHEET_CELLS_MAX {
@@ -218,13 +261,18 @@ impl SheetDocument {
     }
 
     /// Returns the number of formulas that cannot be stored.
-    fn import_cells(&mut self, edit: &mut Edit, sheet: &str, cells: &[BookCell]) -> Result<usize, EditError> {
+    fn import_cells(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        cells: &[ImportedCell],
+    ) -> Result<usize, EditError> {
         if cells.len() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
         let here = self.sheet(sheet)?;
         let (mut entries, mut refused) = (Entries::with_capacity(cells.len()), 0);
-        for BookCell { at, value, formula } in cells {
+        for ImportedCell { at, value, formula } in cells {
             let stored = formula.as_deref().map(|formula| formula::store(formula, &self.workbook, sheet));
             let content = match (stored, value) {
                 (Some(Ok(stored)), _) => Cell::Formula(stored.into()),
@@ -277,12 +325,12 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         ids: &[SheetId],
-        sheets: &[BookSheet],
+        sheets: &[ImportedSheet],
     ) -> Result<usize, EditError> {
         let mut entries = Entries::new();
         for (id, sheet) in ids.iter().zip(sheets) {
             let here = self.sheet(id)?;
-            for BookNote { at, author, text } in &sheet.notes {
+            for ImportedNote { at, author, text } in &sheet.notes {
                 let cell = shared_key(here, here.key_at(at.row, at.col).ok_or(EditError::Beyond)?);
                 let author = Person::new(author, None).name;
                 let key = notes::shared_key(id, &cell, &author);

@@ -13,14 +13,14 @@ use crate::cell::Cell;
 use crate::format::{NumberFormat, NumberKind};
 use crate::formula::scan::{self, scan};
 use crate::formula::stored::{Piece, StoredPart, StoredReference, pieces};
-use crate::{Area, CellKey, Lines, Sheet, Workbook};
+use crate::{CellKey, CellRange, Dimension, Sheet, Workbook};
 
 /// Stands for the first reference of a formula, and the next characters for the others. They are private-use
 /// characters, which have no meaning in formulas.
 const FIRST_REFERENCE: u32 = 0xE000;
 /// Maximum number of references that are read.
 const REFERENCES_MAX: usize = 1000;
-/// Maximum number of cells in an area in which the first number is searched.
+/// Maximum number of cells in a range in which the first number is searched.
 const CELLS_MAX: usize = 100;
 /// Maximum number of cells that are read for all references of a shown formula. It may be read again for each
 /// typed letter.
@@ -35,12 +35,12 @@ const DATE: &str = "yyyy-mm-dd";
 const CHANGED_MAX: usize = 100;
 
 /// A format and the kind of numbers for which it is. `None` means a plain number.
-type Look = Option<(NumberKind, String)>;
+type InheritedFormat = Option<(NumberKind, String)>;
 
 /// Returns the format that a typed formula inherits from the cells to which it refers.
 pub(super) fn inherited(typed: &str, workbook: &Workbook, sheet: &Sheet) -> Option<String> {
     let mut text = String::with_capacity(typed.len());
-    let mut looks: Vec<Look> = Vec::new();
+    let mut looks: Vec<InheritedFormat> = Vec::new();
     for piece in scan(typed).ok()? {
         match piece {
             scan::Piece::Text(piece) => text.push_str(piece),
@@ -58,8 +58,8 @@ pub(super) fn inherited(typed: &str, workbook: &Workbook, sheet: &Sheet) -> Opti
     reader.expression(text.strip_prefix('=')?, 0)?.map(|(_, format)| format)
 }
 
-/// Returns the format of the first number in an area.
-fn look_of(sheet: &Sheet, target: &Reference) -> Look {
+/// Returns the format of the first number in a range.
+fn look_of(sheet: &Sheet, target: &Reference) -> InheritedFormat {
     let corner = |part: Option<crate::address::Part>, usual: usize| part.map_or(usual, |part| part.position);
     let last = target.last.unwrap_or(target.first);
     let (first_row, last_row) = (corner(target.first.row, 0), corner(last.row, usize::MAX - 1));
@@ -76,7 +76,7 @@ fn common(
     sheet: &Sheet,
     keys: impl Iterator<Item = CellKey>,
     format: impl Fn(CellKey) -> Option<String>,
-) -> Look {
+) -> InheritedFormat {
     let numbers = keys.filter(|key| matches!(sheet.cell(*key), Some(Cell::Number(_) | Cell::Formula(_))));
     let looks = numbers.map(|key| {
         let format = format(key)?;
@@ -85,9 +85,10 @@ fn common(
         (!matches!(number_kind, NumberKind::General | NumberKind::Text | NumberKind::Fraction))
             .then_some((number_kind, format))
     });
-    let looks: Vec<Look> = looks.collect();
-    let is_number =
-        |look: &Look| look.as_ref().is_none_or(|(number_kind, _)| *number_kind == NumberKind::Number);
+    let looks: Vec<InheritedFormat> = looks.collect();
+    let is_number = |look: &InheritedFormat| {
+        look.as_ref().is_none_or(|(number_kind, _)| *number_kind == NumberKind::Number)
+    };
     let first = looks.first()?;
     let amount = looks.iter().find(|look| matches!(look, Some((NumberKind::Currency, _))));
     amount.filter(|_| is_number(first)).unwrap_or(first).clone()
@@ -103,9 +104,9 @@ type Known = HashMap<CellKey, Taken, FixedState>;
 /// A format that a formula has taken.
 #[derive(Debug)]
 struct Taken {
-    look: Look,
-    /// An area that has all cells of this sheet to which the formula refers.
-    from: Option<Area>,
+    look: InheritedFormat,
+    /// A range that has all cells of this sheet to which the formula refers.
+    from: Option<CellRange>,
 }
 
 impl TakenFormats {
@@ -149,10 +150,10 @@ impl Sheet {
             return true;
         }
         let places: Vec<(usize, usize)> = changed.iter().filter_map(|key| self.position(*key)).collect();
-        let mut before: Vec<(CellKey, Look)> = Vec::new();
+        let mut before: Vec<(CellKey, InheritedFormat)> = Vec::new();
         known.retain(|key, taken| {
             let is_changed = changed.contains(key);
-            let refers = taken.from.is_some_and(|area| places.iter().any(|at| area.contains(*at)));
+            let refers = taken.from.is_some_and(|range| places.iter().any(|at| range.contains(*at)));
             if refers && !is_changed {
                 before.push((*key, taken.look.take()));
             }
@@ -194,7 +195,7 @@ impl Sheet {
                 Some(own) => Some(own.to_owned()),
                 None => known.get(&key)?.look.as_ref().map(|(_, format)| format.clone()),
             };
-            let looks: Vec<Look> =
+            let looks: Vec<InheritedFormat> =
                 targets.into_iter().map(|cells| common(self, cells.into_iter(), format)).collect();
             let reader = Reader { looks: &looks };
             let look = text.strip_prefix('=').and_then(|text| reader.expression(text, 0)).flatten();
@@ -204,9 +205,9 @@ impl Sheet {
     }
 
     /// Returns a stored formula with characters for its references, the first cells of each reference, and an
-    /// area that has them all. Cells of other sheets count as plain numbers.
-    fn read_stored(&self, stored: &str) -> (String, Vec<Vec<CellKey>>, Option<Area>) {
-        let mut from: Option<Area> = None;
+    /// range that has them all. Cells of other sheets count as plain numbers.
+    fn read_stored(&self, stored: &str) -> (String, Vec<Vec<CellKey>>, Option<CellRange>) {
+        let mut from: Option<CellRange> = None;
         let mut text = String::with_capacity(stored.len());
         let (mut targets, mut room) = (Vec::new(), CELLS_OF_FORMULA_MAX);
         for piece in pieces(stored) {
@@ -215,9 +216,9 @@ impl Sheet {
                 Piece::Broken => text.push('!'),
                 Piece::Reference(reference) => {
                     text.extend(char::from_u32(FIRST_REFERENCE + targets.len() as u32));
-                    let area = self.referred_area(&reference);
-                    from = from.zip(area).map(|(one, other)| one.and(&other)).or(from).or(area);
-                    let cells = area.into_iter().flat_map(Area::positions).take(CELLS_MAX.min(room));
+                    let range = self.referred_range(&reference);
+                    from = from.zip(range).map(|(one, other)| one.and(&other)).or(from).or(range);
+                    let cells = range.into_iter().flat_map(CellRange::positions).take(CELLS_MAX.min(room));
                     let cells: Vec<CellKey> = cells.filter_map(|at| self.key_at(at.row, at.col)).collect();
                     room -= cells.len();
                     targets.push(cells);
@@ -231,30 +232,31 @@ impl Sheet {
     }
 
     /// Returns the cells of a reference to this sheet.
-    fn referred_area(&self, reference: &StoredReference<'_>) -> Option<Area> {
+    fn referred_range(&self, reference: &StoredReference<'_>) -> Option<CellRange> {
         if reference.sheet.is_some_and(|sheet| *sheet != **self.id()) {
             return None;
         }
         let last = reference.last.unwrap_or(reference.first);
-        let span =
-            |lines: &Lines, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| match (one, other) {
-                (Some(one), Some(other)) => lines.span(lines.line(one.id)?, lines.line(other.id)?),
-                _ => Some((0, lines.len().checked_sub(1)?)),
-            };
+        let span = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| match (
+            one, other,
+        ) {
+            (Some(one), Some(other)) => lines.span(lines.line(one.id)?, lines.line(other.id)?),
+            _ => Some((0, lines.len().checked_sub(1)?)),
+        };
         let (first_row, last_row) = span(self.rows(), reference.first.row, last.row)?;
         let (first_col, last_col) = span(self.cols(), reference.first.col, last.col)?;
-        Some(Area { first_row, first_col, last_row, last_col })
+        Some(CellRange { first_row, first_col, last_row, last_col })
     }
 }
 
 /// Parses a formula as far as necessary to find the format of its value.
 struct Reader<'a> {
-    looks: &'a [Look],
+    looks: &'a [InheritedFormat],
 }
 
 impl Reader<'_> {
     /// Returns `None` if the value is no number, or if its format is unknown.
-    fn expression(&self, text: &str, depth: usize) -> Option<Look> {
+    fn expression(&self, text: &str, depth: usize) -> Option<InheritedFormat> {
         if depth > DEPTH_MAX {
             return None;
         }
@@ -269,7 +271,7 @@ impl Reader<'_> {
     }
 
     /// Reads a number, a reference, a function or an expression in brackets from the start of the text.
-    fn operand(&self, rest: &mut &str, depth: usize) -> Option<Look> {
+    fn operand(&self, rest: &mut &str, depth: usize) -> Option<InheritedFormat> {
         let text = rest.trim_start_matches([' ', '+', '-']);
         let first = text.chars().next()?;
         if let Some(look) =
@@ -291,7 +293,7 @@ impl Reader<'_> {
         let end = arguments.iter().map(|argument| argument.len() + 1).sum::<usize>();
         *rest = inside.get(end..)?;
         let argument = |at: usize| self.expression(arguments.get(at)?, depth + 1);
-        let moment = |format: &str| Some(Some((NumberKind::Moment, format.to_owned())));
+        let date_time = |format: &str| Some(Some((NumberKind::DateTime, format.to_owned())));
         match &word.to_ascii_uppercase()[..] {
             "" | "MIN" | "MAX" | "AVERAGE" | "MEDIAN" | "ROUND" | "ROUNDUP" | "ROUNDDOWN" | "ABS"
             | "LARGE" | "SMALL" | "IFERROR" | "INDEX" | "MINIFS" | "MAXIFS" | "AVERAGEIFS" => argument(0),
@@ -299,9 +301,9 @@ impl Reader<'_> {
             "SUBTOTAL" => argument(1).map(summed),
             "SUMIF" => argument(arguments.len() - 1).map(summed),
             "IF" => argument(1),
-            "TODAY" | "DATE" | "EDATE" | "EOMONTH" | "WORKDAY" | "DATEVALUE" => moment(DATE),
-            "NOW" => moment(&format!("{DATE} hh:mm")),
-            "TIME" | "TIMEVALUE" => moment("hh:mm"),
+            "TODAY" | "DATE" | "EDATE" | "EOMONTH" | "WORKDAY" | "DATEVALUE" => date_time(DATE),
+            "NOW" => date_time(&format!("{DATE} hh:mm")),
+            "TIME" | "TIMEVALUE" => date_time("hh:mm"),
             _ => Some(None),
         }
     }
@@ -332,29 +334,29 @@ fn arguments(text: &str) -> Option<Vec<&str>> {
 }
 
 /// Returns the format of a sum. Dates cannot be added, but hours can, even beyond 24.
-fn summed(look: Look) -> Look {
+fn summed(look: InheritedFormat) -> InheritedFormat {
     match look {
-        Some((NumberKind::Moment, format)) => duration(&format, &format),
+        Some((NumberKind::DateTime, format)) => duration(&format, &format),
         look => look,
     }
 }
 
-fn combined(left: Look, operator: char, right: Look) -> Look {
-    use NumberKind::{Currency, Moment, Percent};
+fn combined(left: InheritedFormat, operator: char, right: InheritedFormat) -> InheritedFormat {
+    use NumberKind::{Currency, DateTime, Percent};
     let dated = |format: &str| NumberFormat::parse(format).is_dated().0;
     let adds = matches!(operator, '+' | '-');
     match (left, right) {
-        (Some((Moment, one)), Some((Moment, other))) if adds => match (dated(&one), dated(&other)) {
+        (Some((DateTime, one)), Some((DateTime, other))) if adds => match (dated(&one), dated(&other)) {
             (false, false) => duration(&one, &other),
             (true, true) => None,
-            (true, false) => {
-                Some((Moment, format!("{one} hh:mm"))).filter(|_| !one.contains('h')).or(Some((Moment, one)))
-            }
-            (false, true) => Some((Moment, other)),
+            (true, false) => Some((DateTime, format!("{one} hh:mm")))
+                .filter(|_| !one.contains('h'))
+                .or(Some((DateTime, one))),
+            (false, true) => Some((DateTime, other)),
         },
-        (Some((Moment, format)), None) if adds => Some((Moment, format)),
-        (None, Some((Moment, format))) if operator == '+' => Some((Moment, format)),
-        (Some((Moment, _)), other) | (other, Some((Moment, _))) => {
+        (Some((DateTime, format)), None) if adds => Some((DateTime, format)),
+        (None, Some((DateTime, format))) if operator == '+' => Some((DateTime, format)),
+        (Some((DateTime, _)), other) | (other, Some((DateTime, _))) => {
             other.filter(|(number_kind, _)| *number_kind == Currency)
         }
         (Some((Currency, _)), Some((Currency, _))) if !adds => None,
@@ -368,10 +370,10 @@ fn combined(left: Look, operator: char, right: Look) -> Look {
 }
 
 /// Returns the format for hours and minutes that may exceed 24 hours, or `None` for dates.
-fn duration(one: &str, other: &str) -> Look {
+fn duration(one: &str, other: &str) -> InheritedFormat {
     let is_dated = |format: &str| NumberFormat::parse(format).is_dated().0;
     let seconds = if one.contains('s') || other.contains('s') { ":ss" } else { "" };
-    (!is_dated(one) && !is_dated(other)).then(|| (NumberKind::Moment, format!("[h]:mm{seconds}")))
+    (!is_dated(one) && !is_dated(other)).then(|| (NumberKind::DateTime, format!("[h]:mm{seconds}")))
 }
 
 #[cfg(test)]
@@ -379,7 +381,7 @@ mod tests {
     use std::borrow::Cow;
 
     use crate::genesis::FIRST_SHEET;
-    use crate::{Area, Position, SheetDocument};
+    use crate::{CellRange, Position, SheetDocument};
 
     #[test]
     fn a_sum_looks_like_its_cells_also_if_they_were_filled_later() {
@@ -410,7 +412,7 @@ mod tests {
         let cells = cells.map(|(name, text)| (Position::named(name).unwrap(), text));
         document.type_all(FIRST_SHEET, &cells).unwrap();
         let plain = |style: &mut crate::Style| style.number_format = None;
-        let formulas = Area::between(Position::named("B1").unwrap(), Position::named("B3").unwrap());
+        let formulas = CellRange::between(Position::named("B1").unwrap(), Position::named("B3").unwrap());
         document.restyle(FIRST_SHEET, formulas, plain).unwrap();
         let known = |document: &SheetDocument, shown: bool| {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();

@@ -7,31 +7,37 @@ use yrs::Map;
 
 use super::cells::shared_key;
 use super::moving::Cut;
-use super::{Area, EditError, Position};
+use super::{CellRange, EditError, Position};
 use crate::{CellKey, Edit, Merges, Sheet, SheetDocument, key, read};
 
 impl SheetDocument {
-    /// Merges the cells of an area into one. It keeps the first content, and formulas follow it. The other
+    /// Merges the cells of a range into one. It keeps the first content, and formulas follow it. The other
     /// cells are emptied, because nobody would see what they add to a sum. See [`Sheet::lost_by_merging`].
-    pub fn merge(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
+    /// many cells, [`EditError::Filtered`] if the kept content must move from or to a row that a filter
+    /// hides. Also if the sheet does not exist or the document is broken.
+    pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
-        here.key_at(area.last_row, area.last_col).ok_or(EditError::Beyond)?;
-        if area.cells() > MERGED_CELLS_MAX {
+        here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
+        if range.cells() > MERGED_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let first = Position { row: area.first_row, col: area.first_col };
-        let kept = filled(here, area).first().copied();
+        let first = Position { row: range.first_row, col: range.first_col };
+        let kept = filled(here, range).first().copied();
         let mut edit = match kept.filter(|kept| *kept != first) {
-            Some(kept) => self.move_cells(sheet, first, &Cut::of(here, Area::cell(kept)))?,
+            Some(kept) => self.move_cells(sheet, first, &Cut::of(here, CellRange::cell(kept)))?,
             None => self.begin(),
         };
-        self.unmerge_within(&mut edit, sheet, area)?;
+        self.unmerge_within(&mut edit, sheet, range)?;
         let here = self.sheet(sheet)?;
-        let others = filled(here, area).into_iter().filter(|at| *at != first);
+        let others = filled(here, range).into_iter().filter(|at| *at != first);
         let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
         let others = others.collect();
         self.put_cells(&mut edit, sheet, others)?;
-        self.put_merges(&mut edit, sheet, &[area])?;
+        self.put_merges(&mut edit, sheet, &[range])?;
         Ok(edit)
     }
 
@@ -40,31 +46,37 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        areas: &[Area],
+        ranges: &[CellRange],
     ) -> Result<(), EditError> {
-        if areas.is_empty() {
+        if ranges.is_empty() {
             return Ok(());
         }
-        let new = Merges::new(areas.iter().copied());
+        let new = Merges::new(ranges.iter().copied());
         self.unmerge_those(edit, sheet, |old| new.touching(old).next().is_some())?;
         let here = self.sheet(sheet)?;
         let corner = |row, col| Some(shared_key(here, here.key_at(row, col)?));
-        let corners =
-            |area: &Area| corner(area.first_row, area.first_col).zip(corner(area.last_row, area.last_col));
-        let corners: Vec<_> = areas.iter().filter_map(corners).collect();
+        let corners = |range: &CellRange| {
+            corner(range.first_row, range.first_col).zip(corner(range.last_row, range.last_col))
+        };
+        let corners: Vec<_> = ranges.iter().filter_map(corners).collect();
         Ok(self.change(edit, |txn, sheets| {
             let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
-            // If two people merge areas with the same first cell at the same time, one of the merges remains.
+            // If two people merge ranges with the same first cell at the same time, one of the merges
+            // remains.
             for (one, other) in corners {
                 merges.insert(txn, &*one, format!("{one},{other}"));
             }
         })?)
     }
 
-    /// Unmerges all merged cells that touch an area.
-    pub fn unmerge(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+    /// Unmerges all merged cells that touch a range.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
         let mut edit = self.begin();
-        self.unmerge_within(&mut edit, sheet, area)?;
+        self.unmerge_within(&mut edit, sheet, range)?;
         Ok(edit)
     }
 
@@ -85,22 +97,22 @@ impl SheetDocument {
         if hiding.is_empty() {
             return Ok(());
         }
-        let first = |merged: Area| Position { row: merged.first_row, col: merged.first_col };
+        let first = |merged: CellRange| Position { row: merged.first_row, col: merged.first_col };
         self.unmerge_those(edit, sheet, |merged| hiding.contains(&first(merged)))
     }
 
-    fn unmerge_within(&mut self, edit: &mut Edit, sheet: &str, area: Area) -> Result<(), EditError> {
-        self.unmerge_those(edit, sheet, |merged| merged.touches(&area))
+    fn unmerge_within(&mut self, edit: &mut Edit, sheet: &str, range: CellRange) -> Result<(), EditError> {
+        self.unmerge_those(edit, sheet, |merged| merged.touches(&range))
     }
 
     pub(super) fn unmerge_those(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
-        is_one: impl Fn(Area) -> bool,
+        is_one: impl Fn(CellRange) -> bool,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let those = here.merges.iter().filter(|(_, corners)| here.area_of(**corners).is_some_and(&is_one));
+        let those = here.merges.iter().filter(|(_, corners)| here.range_of(**corners).is_some_and(&is_one));
         let ids: Vec<String> = those.map(|(id, _)| id.clone()).collect();
         if ids.is_empty() {
             return Ok(());
@@ -115,29 +127,29 @@ impl SheetDocument {
 }
 
 impl Sheet {
-    /// Returns the number of cells whose content is lost when an area is merged.
-    pub fn lost_by_merging(&self, area: Area) -> usize {
-        filled(self, area).len().saturating_sub(1)
+    /// Returns the number of cells whose content is lost when a range is merged.
+    pub fn lost_by_merging(&self, range: CellRange) -> usize {
+        filled(self, range).len().saturating_sub(1)
     }
 }
 
-/// Returns the merged cells that lie wholly in an area.
-pub(super) fn merges_in(sheet: &Sheet, area: Area) -> Vec<Area> {
-    sheet.merged().touching(area).filter(|merged| area.and(merged) == area).collect()
+/// Returns the merged cells that lie wholly in a range.
+pub(super) fn merges_in(sheet: &Sheet, range: CellRange) -> Vec<CellRange> {
+    sheet.merged().touching(range).filter(|merged| range.and(merged) == range).collect()
 }
 
 /// Returns the place of merged cells after a block around them has moved with its first cell.
-pub(super) fn carried(merged: Area, from: Position, to: Position) -> Area {
+pub(super) fn carried(merged: CellRange, from: Position, to: Position) -> CellRange {
     let at = |row: usize, col: usize| Position { row: to.row + row - from.row, col: to.col + col - from.col };
-    Area::between(at(merged.first_row, merged.first_col), at(merged.last_row, merged.last_col))
+    CellRange::between(at(merged.first_row, merged.first_col), at(merged.last_row, merged.last_col))
 }
 
 /// Returns the cells with content, row by row.
-pub(super) fn filled(sheet: &Sheet, area: Area) -> Vec<Position> {
-    let place = |key: CellKey| sheet.position(key).filter(|at| area.contains(*at));
-    let mut filled: Vec<Position> = if area.cells() <= sheet.cells.len() {
+pub(super) fn filled(sheet: &Sheet, range: CellRange) -> Vec<Position> {
+    let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at));
+    let mut filled: Vec<Position> = if range.cells() <= sheet.cells.len() {
         let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
-        area.positions().filter(is_filled).collect()
+        range.positions().filter(is_filled).collect()
     } else {
         let places = sheet.cells().filter_map(|(key, _)| place(key));
         places.map(|(row, col)| Position { row, col }).collect()
@@ -160,9 +172,9 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
         document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
-        let area = Area::between(at("A1"), at("C2"));
-        assert_eq!(document.workbook().sheet(FIRST_SHEET).unwrap().lost_by_merging(area), 1);
-        document.merge(FIRST_SHEET, area).unwrap();
+        let range = CellRange::between(at("A1"), at("C2"));
+        assert_eq!(document.workbook().sheet(FIRST_SHEET).unwrap().lost_by_merging(range), 1);
+        document.merge(FIRST_SHEET, range).unwrap();
         let typed = |document: &SheetDocument, name| {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let at = at(name);
@@ -178,17 +190,17 @@ mod tests {
     fn merged_cells_never_hide_what_is_pasted_and_are_not_torn_by_moved_rows() {
         use crate::Axis;
         let mut document = SheetDocument::new(1).unwrap();
-        document.merge(FIRST_SHEET, Area::between(at("A1"), at("A4"))).unwrap();
+        document.merge(FIRST_SHEET, CellRange::between(at("A1"), at("A4"))).unwrap();
         let merges =
             |document: &SheetDocument| document.workbook().sheet(FIRST_SHEET).unwrap().merges().count();
         for (from, to) in [(0, 6), (3, 6), (7, 2)] {
-            let moved = document.move_lines(FIRST_SHEET, Axis::Row, from, 1, to);
+            let moved = document.move_dimension(FIRST_SHEET, Axis::Row, from, 1, to);
             assert_eq!(moved, Err(EditError::Merged), "{from} {to}");
         }
-        document.move_lines(FIRST_SHEET, Axis::Row, 1, 1, 3).unwrap();
-        document.paste_text(FIRST_SHEET, Area::cell(at("A1")), "1").unwrap();
+        document.move_dimension(FIRST_SHEET, Axis::Row, 1, 1, 3).unwrap();
+        document.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), "1").unwrap();
         assert_eq!(merges(&document), 1);
-        document.paste_text(FIRST_SHEET, Area::cell(at("A1")), "1\n2").unwrap();
+        document.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), "1\n2").unwrap();
         assert_eq!(merges(&document), 0);
         document.undo().unwrap();
         assert_eq!(merges(&document), 1, "one step");
@@ -196,7 +208,7 @@ mod tests {
 
     #[test]
     fn cells_that_are_merged_while_another_sorts_or_types_hide_nothing() {
-        let area = |from, to| Area::between(at(from), at(to));
+        let range = |from, to| CellRange::between(at(from), at(to));
         let seen = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()
         };
@@ -207,58 +219,58 @@ mod tests {
         let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let cells = [("A1", "1"), ("A3", "3"), ("A4", "4"), ("A5", "5")].map(|(name, text)| (at(name), text));
         pass(ana.type_all(FIRST_SHEET, &cells).unwrap(), &mut ben);
-        let merged = ana.merge(FIRST_SHEET, area("A1", "A2")).unwrap();
-        let sorted = ben.arrange_rows(FIRST_SHEET, area("A1", "A5"), &[0, 2, 3, 4, 1]).unwrap();
+        let merged = ana.merge(FIRST_SHEET, range("A1", "A2")).unwrap();
+        let sorted = ben.sort_rows(FIRST_SHEET, range("A1", "A5"), &[0, 2, 3, 4, 1]).unwrap();
         pass(merged, &mut ben);
         pass(sorted, &mut ana);
         assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]), "they would hide 3, 4 and 5");
 
-        let merged = ana.merge(FIRST_SHEET, area("C1", "D1")).unwrap();
+        let merged = ana.merge(FIRST_SHEET, range("C1", "D1")).unwrap();
         let typed = ben.type_into(FIRST_SHEET, at("D1"), "new").unwrap();
         pass(merged, &mut ben);
         pass(typed, &mut ana);
         assert_eq!((seen(&ana), seen(&ben)), (vec![], vec![]));
-        pass(ben.clear(FIRST_SHEET, area("D1", "D1")).unwrap(), &mut ana);
-        assert_eq!((seen(&ana), seen(&ben)), (vec![area("C1", "D1")], vec![area("C1", "D1")]));
+        pass(ben.clear(FIRST_SHEET, range("D1", "D1")).unwrap(), &mut ana);
+        assert_eq!((seen(&ana), seen(&ben)), (vec![range("C1", "D1")], vec![range("C1", "D1")]));
     }
 
     #[test]
     fn a_merged_cell_that_lost_its_first_row_can_be_split() {
         use crate::Axis;
         let mut document = SheetDocument::new(1).unwrap();
-        document.merge(FIRST_SHEET, Area::between(at("A1"), at("B3"))).unwrap();
-        document.delete_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+        document.merge(FIRST_SHEET, CellRange::between(at("A1"), at("B3"))).unwrap();
+        document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
         let merged = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()
         };
-        assert_eq!(merged(&document), [Area::between(at("A1"), at("B2"))]);
-        document.unmerge(FIRST_SHEET, Area::cell(at("B1"))).unwrap();
+        assert_eq!(merged(&document), [CellRange::between(at("A1"), at("B2"))]);
+        document.unmerge(FIRST_SHEET, CellRange::cell(at("B1"))).unwrap();
         assert_eq!(merged(&document), []);
     }
 
     #[test]
     fn merged_cells_are_copied_and_moved_with_their_content() {
-        let area = |from, to| Area::between(at(from), at(to));
+        let range = |from, to| CellRange::between(at(from), at(to));
         let merged = |document: &SheetDocument| document.workbook().sheets()[0].merges().collect::<Vec<_>>();
         let mut document = SheetDocument::new(1).unwrap();
         document.type_into(FIRST_SHEET, at("B2"), "Title").unwrap();
-        document.merge(FIRST_SHEET, area("B2", "C2")).unwrap();
-        let copied = document.copy(FIRST_SHEET, area("A1", "C2")).unwrap();
-        document.paste(FIRST_SHEET, area("B4", "D7"), &copied).unwrap();
-        assert_eq!(merged(&document), [area("B2", "C2"), area("C5", "D5"), area("C7", "D7")]);
+        document.merge(FIRST_SHEET, range("B2", "C2")).unwrap();
+        let copied = document.copy(FIRST_SHEET, range("A1", "C2")).unwrap();
+        document.paste(FIRST_SHEET, range("B4", "D7"), &copied).unwrap();
+        assert_eq!(merged(&document), [range("B2", "C2"), range("C5", "D5"), range("C7", "D7")]);
         document.undo().unwrap();
-        let cut = document.cut(FIRST_SHEET, area("B2", "C2")).unwrap();
-        document.paste(FIRST_SHEET, area("E9", "E9"), &cut).unwrap();
-        assert_eq!(merged(&document), [area("E9", "F9")]);
-        let whole_row = document.cut(FIRST_SHEET, area("A9", "XFD9")).unwrap();
-        document.paste(FIRST_SHEET, area("A3", "A3"), &whole_row).unwrap();
-        assert_eq!(merged(&document), [area("E3", "F3")]);
+        let cut = document.cut(FIRST_SHEET, range("B2", "C2")).unwrap();
+        document.paste(FIRST_SHEET, range("E9", "E9"), &cut).unwrap();
+        assert_eq!(merged(&document), [range("E9", "F9")]);
+        let whole_row = document.cut(FIRST_SHEET, range("A9", "XFD9")).unwrap();
+        document.paste(FIRST_SHEET, range("A3", "A3"), &whole_row).unwrap();
+        assert_eq!(merged(&document), [range("E3", "F3")]);
     }
 
     #[test]
     fn a_whole_row_can_be_merged_but_not_a_whole_column() {
         let merge =
-            |last| SheetDocument::new(1).unwrap().merge(FIRST_SHEET, Area::between(at("A1"), at(last)));
+            |last| SheetDocument::new(1).unwrap().merge(FIRST_SHEET, CellRange::between(at("A1"), at(last)));
         assert_eq!((merge("XFD1").err(), merge("A1048576").err()), (None, Some(EditError::TooLarge)));
     }
 }

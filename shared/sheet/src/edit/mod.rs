@@ -5,24 +5,24 @@
 //!
 //! - `cells`: content of cells. `styles`: styles of cells. `inherited`: number formats of formulas.
 //! - `formatting`: colours, borders, positions. `rules`: conditional formats. `merges`: merged cells.
-//! - `lines`: rows and columns. `sheets`: sheets. `names`: names for formulas. `charts`: charts.
+//! - `dimensions`: rows and columns. `sheets`: sheets. `names`: names for formulas. `charts`: charts.
 //! - `outline`: groups of lines. `undo`: takes back an action.
 //! - `attached`: what lies on cells and keeps its place when lines change their order.
 //! - `reorder`: sorts rows and moves lines. `filters`: filters for everybody. `filling`: continues series.
 //! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
-//! - `clipboard`: copies and pastes areas, also from other programs. `moving`: pastes cut cells.
+//! - `clipboard`: copies and pastes ranges, also from other programs. `moving`: pastes cut cells.
 //! - `imported`: fills a new document with the content of a file.
 
 mod attached;
 mod cells;
 mod charts;
 mod clipboard;
+mod dimensions;
 mod filling;
 mod filters;
 mod formatting;
 mod imported;
 mod inherited;
-mod lines;
 mod merges;
 mod moving;
 mod names;
@@ -43,8 +43,8 @@ use rustidocs_document::guard::Broken;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::SheetDocument;
-use super::area::{Area, Position};
-use super::lines::Axis;
+use super::dimension::Axis;
+use super::range::{CellRange, Position};
 use super::workbook::Sheet;
 use crate::formula::FormulaError;
 
@@ -69,7 +69,7 @@ pub enum EditError {
     /// The name is empty or too long, or another sheet has it.
     #[error("a name is empty, too long or already taken")]
     Name,
-    /// A text, style or area is too large.
+    /// A text, style or range is too large.
     #[error("this is too large")]
     TooLarge,
     /// Merged cells would be torn apart.

@@ -11,12 +11,12 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::clipboard::filled;
 use super::merges::{carried, merges_in};
-use super::{Area, EditError, Position};
+use super::{CellRange, EditError, Position};
 use crate::cell::Cell;
-use crate::choices::Source;
 use crate::formula::REF_ERROR;
 use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
-use crate::{CellKey, Edit, Line, Lines, Sheet, SheetDocument, SheetId, notes};
+use crate::validation::Source;
+use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument, SheetId, notes};
 
 /// Cut cells, given by the ids of their rows and columns. So they are found even if others move them
 /// meanwhile.
@@ -45,16 +45,16 @@ struct Moved<'a> {
 type Arrival = (Arc<str>, Option<Cell>);
 
 impl Cut {
-    pub(super) fn of(sheet: &Sheet, area: Area) -> Cut {
+    pub(super) fn of(sheet: &Sheet, range: CellRange) -> Cut {
         let whole = (
-            area.first_row == 0 && area.last_row + 1 == SHEET_ROWS_MAX,
-            area.first_col == 0 && area.last_col + 1 == SHEET_COLS_MAX,
+            range.first_row == 0 && range.last_row + 1 == SHEET_ROWS_MAX,
+            range.first_col == 0 && range.last_col + 1 == SHEET_COLS_MAX,
         );
-        let area = filled(sheet, area);
+        let range = filled(sheet, range);
         Cut {
             sheet: sheet.id().clone(),
-            rows: ids(sheet.rows(), area.first_row, area.last_row),
-            cols: ids(sheet.cols(), area.first_col, area.last_col),
+            rows: ids(sheet.rows(), range.first_row, range.last_row),
+            cols: ids(sheet.cols(), range.first_col, range.last_col),
             whole,
         }
     }
@@ -74,8 +74,8 @@ impl Cut {
         cut
     }
 
-    /// Returns the area between the first and the last cell at their current positions.
-    pub(super) fn area(&self, sheet: &Sheet) -> Option<Area> {
+    /// Returns the range between the first and the last cell at their current positions.
+    pub(super) fn range(&self, sheet: &Sheet) -> Option<CellRange> {
         let at = |row: &Arc<str>, col: &Arc<str>| {
             let row = sheet.rows().position(sheet.rows().line(row)?)?;
             let col = sheet.cols().position(sheet.cols().line(col)?)?;
@@ -83,28 +83,28 @@ impl Cut {
         };
         let (first, last) =
             (at(self.rows.first()?, self.cols.first()?)?, at(self.rows.last()?, self.cols.last()?)?);
-        (self.sheet == *sheet.id()).then(|| Area::between(first, last))
+        (self.sheet == *sheet.id()).then(|| CellRange::between(first, last))
     }
 
     /// Returns the merged cells among the cut ones, and their places when the first cell is at `to`. There
     /// are none if lines were inserted or deleted between the cells meanwhile.
-    fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<Area>, Vec<Area>) {
-        let is_whole = |area: &Area| (area.rows(), area.cols()) == (self.rows.len(), self.cols.len());
-        let Some(area) = self.area(sheet).filter(is_whole) else { return Default::default() };
-        let from = Position { row: area.first_row, col: area.first_col };
-        merges_in(sheet, area).into_iter().map(|merged| (merged, carried(merged, from, to))).unzip()
+    fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<CellRange>, Vec<CellRange>) {
+        let is_whole = |range: &CellRange| (range.rows(), range.cols()) == (self.rows.len(), self.cols.len());
+        let Some(range) = self.range(sheet).filter(is_whole) else { return Default::default() };
+        let from = Position { row: range.first_row, col: range.first_col };
+        merges_in(sheet, range).into_iter().map(|merged| (merged, carried(merged, from, to))).unzip()
     }
 
     /// Returns the keys of the cells, row by row.
     fn keys(&self, sheet: &Sheet) -> Vec<CellKey> {
-        let line = |lines: &Lines, id: &Arc<str>| lines.line(id);
-        let rows: Vec<Line> = self.rows.iter().filter_map(|id| line(sheet.rows(), id)).collect();
-        let cols: Vec<Line> = self.cols.iter().filter_map(|id| line(sheet.cols(), id)).collect();
+        let line = |lines: &Dimension, id: &Arc<str>| lines.line(id);
+        let rows: Vec<DimensionKey> = self.rows.iter().filter_map(|id| line(sheet.rows(), id)).collect();
+        let cols: Vec<DimensionKey> = self.cols.iter().filter_map(|id| line(sheet.cols(), id)).collect();
         rows.iter().flat_map(|row| cols.iter().map(|col| CellKey { row: *row, col: *col })).collect()
     }
 }
 
-fn ids(lines: &Lines, first: usize, last: usize) -> Vec<Arc<str>> {
+fn ids(lines: &Dimension, first: usize, last: usize) -> Vec<Arc<str>> {
     (first..=last).filter_map(|at| Some(lines.id(lines.at(at)?).into())).collect()
 }
 
@@ -128,7 +128,7 @@ impl SheetDocument {
         if cut.rows.len().saturating_mul(cut.cols.len()) > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
-        let ids = |lines: &Lines, first: usize, cut: &[Arc<str>]| {
+        let ids = |lines: &Dimension, first: usize, cut: &[Arc<str>]| {
             let id =
                 |(n, old): (usize, &Arc<str>)| Some((old.clone(), Arc::from(lines.id(lines.at(first + n)?))));
             cut.iter().enumerate().map(id).collect::<Option<HashMap<_, _>>>().ok_or(EditError::Beyond)
@@ -208,7 +208,7 @@ impl SheetDocument {
         }
 
         let (merged, merges) = cut.merges(from, to);
-        self.history.lock().moved();
+        self.undo_stacks.lock().moved();
         self.unmerge_those(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
         self.put_cells(&mut edit, sheet, arrivals)?;
         self.put_cells(&mut edit, &cut.sheet, left)?;
@@ -270,11 +270,11 @@ impl Moved<'_> {
     /// columns and rows.
     fn reach(&mut self, stored: &str, from: &Sheet, into: &Sheet) {
         let end = |ids: &mut HashMap<Arc<str>, Arc<str>>,
-                   from: &Lines,
-                   into: &Lines,
+                   from: &Dimension,
+                   into: &Dimension,
                    part: Option<StoredPart<'_>>| {
             let Some(part) = part.filter(|part| !ids.contains_key(part.id)) else { return };
-            let there = |line: Line| Some(Arc::from(into.id(into.at(from.position(line)?)?)));
+            let there = |line: DimensionKey| Some(Arc::from(into.id(into.at(from.position(line)?)?)));
             let there =
                 if self.from == self.to { Some(part.id.into()) } else { from.line(part.id).and_then(there) };
             ids.extend(there.map(|there| (part.id.into(), there)));

@@ -3,20 +3,29 @@
 use shared::limits::SHEET_NAMES_MAX;
 use yrs::Map;
 
-use super::{Area, EditError};
+use super::{CellRange, EditError};
 use crate::formula::stored::with_sheet;
 use crate::names::is_usable_name;
 use crate::{Edit, SheetDocument, formula};
 
 impl SheetDocument {
-    /// Gives a name to a cell, an area or a `LAMBDA`, which are the only named formulas of the engine. The
+    /// Gives a name to a cell, a range or a `LAMBDA`, which are the only named formulas of the engine. The
     /// name has the same meaning in every cell. An empty formula removes the name.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::define_name`].
     pub fn name_formula(&mut self, name: &str, formula: &str) -> Result<Edit, EditError> {
         let first = self.workbook.sheets().first().ok_or(EditError::NoSheet)?.id().clone();
         self.define_name(&first, name, formula)
     }
 
     /// Like [`name_formula`](Self::name_formula), but references without a sheet refer to this one.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is invalid,
+    /// [`EditError::TooLarge`] if there are too many names, [`EditError::Broken`] if the document is broken.
     pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<Edit, EditError> {
         if formula.trim().is_empty() {
             return self.put_name(name, None);
@@ -27,8 +36,14 @@ impl SheetDocument {
     }
 
     /// Gives a name to cells.
-    pub fn name_cells(&mut self, sheet: &str, area: Area, name: &str) -> Result<Edit, EditError> {
-        let stored = formula::refer(self.sheet(sheet)?, area, true, true).ok_or(EditError::Beyond)?;
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range reaches outside the
+    /// sheet, [`EditError::TooLarge`] if there are too many names. Also if the sheet does not exist or the
+    /// document is broken.
+    pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<Edit, EditError> {
+        let stored = formula::refer(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
         self.put_name(name, Some(format!("={stored}")))
     }
 

@@ -5,13 +5,18 @@ use shared::limits::{CHOICES_BYTES_MAX, CHOICES_MAX, NOTE_BYTES_MAX, NOTES_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::lines::base36;
-use super::{Area, EditError, Position};
-use crate::choices::{Choices, Source};
+use super::dimensions::base36;
+use super::{CellRange, EditError, Position};
+use crate::validation::{DataValidation, Source};
 use crate::{Edit, SheetDocument, formula, notes};
 
 impl SheetDocument {
     /// Writes the part of a person in the note of a cell. An empty text removes it.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if the text is too long or there are too many notes, [`EditError::Beyond`] if
+    /// the cell is outside the sheet. Also if the sheet does not exist or the document is broken.
     pub fn write_note(
         &mut self,
         sheet: &str,
@@ -44,9 +49,13 @@ impl SheetDocument {
     }
 
     /// Deletes the notes of cells, whoever wrote them.
-    pub fn delete_notes(&mut self, sheet: &str, area: Area) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    pub fn delete_notes(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
-        let keys = here.notes_in(area).into_iter().flat_map(|(at, note)| {
+        let keys = here.notes_in(range).into_iter().flat_map(|(at, note)| {
             let cell = here.key_at(at.row, at.col).map(|cell| shared_key(here, cell)).unwrap_or_default();
             note.keys().map(move |author| notes::shared_key(sheet, &cell, author)).collect::<Vec<_>>()
         });
@@ -65,15 +74,21 @@ impl SheetDocument {
 
     /// Lets people choose the content of cells from a list. `source` has the words, with commas between them,
     /// or the cells with the words, such as `=A1:A9`. If it is empty, the cells take everything again.
-    pub fn set_choices(
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Formula`] if `source` is an invalid formula, [`EditError::TooLarge`] if it is too long or
+    /// there are too many lists, [`EditError::Beyond`] if the range reaches outside the sheet. Also if the
+    /// sheet does not exist or the document is broken.
+    pub fn set_validation(
         &mut self,
         sheet: &str,
-        area: Area,
+        range: CellRange,
         source: &str,
         strict: bool,
     ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
-        let cells = formula::refer(here, area, true, false).ok_or(EditError::Beyond)?;
+        let cells = formula::refer(here, range, true, false).ok_or(EditError::Beyond)?;
         let source = match source.trim().strip_prefix('=') {
             Some(_) => {
                 let stored = formula::store(source.trim(), &self.workbook, sheet)?;
@@ -83,22 +98,22 @@ impl SheetDocument {
         };
         let is_none = source == Source::Words(Vec::new());
         // Lists of cells that all get another one are gone. Others stay for the rest of their cells.
-        let known: Vec<(String, Area)> = self
+        let known: Vec<(String, CellRange)> = self
             .workbook
             .choices
             .iter()
             .filter_map(|(id, known)| {
                 let (other, place) = formula::referred(&known.cells, &self.workbook)?;
-                (**other.id() == *sheet && area.touches(&place)).then(|| (id.clone(), place))
+                (**other.id() == *sheet && range.touches(&place)).then(|| (id.clone(), place))
             })
             .collect();
-        let is_inside = |place: &Area| {
-            area.contains((place.first_row, place.first_col))
-                && area.contains((place.last_row, place.last_col))
+        let is_inside = |place: &CellRange| {
+            range.contains((place.first_row, place.first_col))
+                && range.contains((place.last_row, place.last_col))
         };
         let is_needed = !is_none || known.iter().any(|(_, place)| !is_inside(place));
         let order = self.workbook.choices.values().map(|known| known.order).max().unwrap_or(0);
-        let json = Choices { cells, source, strict, order: order.saturating_add(1) }.to_json();
+        let json = DataValidation { cells, source, strict, order: order.saturating_add(1) }.to_json();
         if json.len() > CHOICES_BYTES_MAX || is_needed && self.workbook.choices.len() >= CHOICES_MAX {
             return Err(EditError::TooLarge);
         }
@@ -140,12 +155,12 @@ mod tests {
         let answered = ben.write_note(FIRST_SHEET, at("B2"), "Ben", " Me ").unwrap();
         ben.apply(&[&told.updates[0]]);
         ana.apply(&[&answered.updates[0]]);
-        ana.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+        ana.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
         assert_eq!([note(&ana, "B3"), note(&ana, "B2")], ["Ana: Who pays?\nBen: Me", ""]);
         assert_eq!(note(&ben, "B2"), "Ana: Who pays?\nBen: Me");
         ben.undo().unwrap();
         assert_eq!(note(&ben, "B2"), "Ana: Who pays?");
-        ana.delete_notes(FIRST_SHEET, Area::between(at("A1"), at("C9"))).unwrap();
+        ana.delete_notes(FIRST_SHEET, CellRange::between(at("A1"), at("C9"))).unwrap();
         assert_eq!(note(&ana, "B3"), "");
         ana.undo().unwrap();
         assert_eq!(note(&ana, "B3"), "Ana: Who pays?\nBen: Me");

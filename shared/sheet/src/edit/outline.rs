@@ -7,14 +7,24 @@ use shared::limits::{SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX};
 use yrs::Any;
 
 use super::{Axis, EditError, Position};
-use crate::action::LineRange;
+use crate::action::DimensionRange;
 use crate::outline::Levels;
 use crate::{CellKey, Edit, Sheet, SheetDocument};
 
 impl SheetDocument {
     /// Groups lines, or takes them out of their innermost groups. A group that has some of them already grows
     /// or shrinks, and those side by side become one, as in other programs.
-    pub fn group_lines(&mut self, sheet: &str, lines: LineRange, grouped: bool) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Beyond`] if the range is empty or outside the sheet, [`EditError::TooLarge`] if there
+    /// would be too many groups or levels. Also if the sheet does not exist or the document is broken.
+    pub fn group_dimension(
+        &mut self,
+        sheet: &str,
+        lines: DimensionRange,
+        grouped: bool,
+    ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?.lines(lines.axis);
         let range = lines.at..lines.at.saturating_add(lines.count).min(here.len());
         if range.is_empty() {
@@ -44,12 +54,16 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Collapses or expands the group that is [meant](crate::Lines::group_at) with these
+    /// Collapses or expands the group that is [meant](crate::Dimension::group_at) with these
     /// lines, if there is one.
-    pub fn collapse_lines(
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
+    pub fn collapse_dimension(
         &mut self,
         sheet: &str,
-        lines: LineRange,
+        lines: DimensionRange,
         collapsed: bool,
     ) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?.lines(lines.axis);
@@ -113,10 +127,10 @@ impl Sheet {
 mod tests {
     use super::*;
     use crate::genesis::FIRST_SHEET;
-    use crate::{Action, Area};
+    use crate::{Action, CellRange};
 
-    fn rows(at: usize, count: usize) -> LineRange {
-        LineRange { axis: Axis::Row, at, count }
+    fn rows(at: usize, count: usize) -> DimensionRange {
+        DimensionRange { axis: Axis::Row, at, count }
     }
 
     fn does(document: &mut SheetDocument, action: Action) -> Edit {
@@ -164,8 +178,8 @@ mod tests {
         does(&mut people[1], Action::Insert(rows(3, 1)));
         people[1].apply(&grouped.updates.iter().map(|update| &update[..]).collect::<Vec<_>>());
         assert_eq!(seen(&people[1]).0, "2-5");
-        let all = Area { first_row: 0, first_col: 0, last_row: 5, last_col: 3 };
-        people[1].act(FIRST_SHEET, &Action::Arrange(all, vec![5, 4, 2, 1, 3, 0])).unwrap();
+        let all = CellRange { first_row: 0, first_col: 0, last_row: 5, last_col: 3 };
+        people[1].act(FIRST_SHEET, &Action::Sort(all, vec![5, 4, 2, 1, 3, 0])).unwrap();
         assert_eq!(seen(&people[1]).0, "2-5");
         people[1].undo().unwrap();
         assert_eq!(seen(&people[1]).0, "2-5");

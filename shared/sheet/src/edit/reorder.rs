@@ -27,14 +27,14 @@ use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::lines::{put_before, put_in_order};
-use super::{Area, Axis, EditError, Position};
+use super::dimensions::{put_before, put_in_order};
+use super::{Axis, CellRange, EditError, Position};
 use crate::address::{Corner, Part, Reference};
 use crate::cell::Cell;
 use crate::entry::Typed;
 use crate::notes::{self, Note};
 use crate::style::Style;
-use crate::{CellKey, Edit, Line, Sheet, SheetDocument, SheetId, formula};
+use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula};
 
 /// Formulas as they must read after lines have changed their order.
 #[derive(Default)]
@@ -44,14 +44,21 @@ struct Wanted {
 }
 
 impl SheetDocument {
-    /// Puts the rows of an area into another order. Each number in `order` is the current position of a row.
-    /// Cells beside the area keep their places.
-    pub fn arrange_rows(&mut self, sheet: &str, area: Area, order: &[usize]) -> Result<Edit, EditError> {
+    /// Puts the rows of a range into another order. Each number in `order` is the current position of a row.
+    /// Cells beside the range keep their places.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Merged`] if the rows have merged cells, [`EditError::TooLarge`] if they are too many,
+    /// [`EditError::Formula`] if a formula beside the range cannot be stored again. [`EditError::Beyond`] if
+    /// `order` does not name exactly the rows of the range, or no row follows them. Also if the sheet does
+    /// not exist or the document is broken.
+    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<Edit, EditError> {
         if order.len() > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
         let here = self.sheet(sheet)?;
-        let rows = area.first_row..area.last_row + 1;
+        let rows = range.first_row..range.last_row + 1;
         let mut places = vec![None; rows.len()];
         for (n, row) in order.iter().enumerate() {
             let place = row.checked_sub(rows.start).and_then(|at| places.get_mut(at));
@@ -61,7 +68,7 @@ impl SheetDocument {
         if order.iter().copied().eq(rows.clone()) {
             return Ok(self.begin());
         }
-        let tears = |merged: Area| merged.first_row < rows.end && rows.start <= merged.last_row;
+        let tears = |merged: CellRange| merged.first_row < rows.end && rows.start <= merged.last_row;
         if here.merges().any(tears) {
             return Err(EditError::Merged);
         }
@@ -70,19 +77,19 @@ impl SheetDocument {
         let mut ids: Vec<String> = order.iter().filter_map(id).collect();
         // Deleted rows may come back. They stay behind the first row, and so in all ranges of these rows.
         let others = ids.split_off(1);
-        ids.extend(deleted_between(here, area));
+        ids.extend(deleted_between(here, range));
         ids.extend(others);
         let place = |row: usize| places[row - rows.start];
-        let beside = self.beside(here, area, place);
+        let beside = self.beside(here, range, place);
         // After the rows have moved, nothing may be refused.
         for (_, typed, _) in &beside {
             if let Typed::Formula(text) = typed {
                 formula::store(text, &self.workbook, sheet)?;
             }
         }
-        let is_sorted = |at: &Area| area.first_col <= at.first_col && at.last_col <= area.last_col;
-        let all = Area { first_col: 0, last_col: here.cols.len().saturating_sub(1), ..area };
-        let notes = here.notes_in(all).into_iter().filter(|(at, _)| !is_sorted(&Area::cell(*at)));
+        let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
+        let all = CellRange { first_col: 0, last_col: here.cols.len().saturating_sub(1), ..range };
+        let notes = here.notes_in(all).into_iter().filter(|(at, _)| !is_sorted(&CellRange::cell(*at)));
         let notes = notes.filter_map(|(at, note)| {
             Some((at, shared_key(here, here.key_at(at.row, at.col)?), note.clone()))
         });
@@ -90,13 +97,14 @@ impl SheetDocument {
         let (attached, frozen) = (self.attached(here), here.rows.frozen());
         let wanted = self.wanted(here, |at, target| match at {
             Some((row, col)) if rows.contains(&row) => {
-                // The cells beside the area are written again.
-                let is_sorted = (area.first_col..=area.last_col).contains(&col);
+                // The cells beside the range are written again.
+                let is_sorted = (range.first_col..=range.last_col).contains(&col);
                 is_sorted.then(|| along(target, row, place(row), &rows))
             }
             _ => Some(Some(*target)),
         });
-        let cols = here.cols.at(area.first_col).zip(here.cols.at(area.last_col)).ok_or(EditError::Beyond)?;
+        let cols =
+            here.cols.at(range.first_col).zip(here.cols.at(range.last_col)).ok_or(EditError::Beyond)?;
         let cols = [cols.0, cols.1].map(|col| here.cols.id(col).into_owned());
         let next = here.rows.id(before).into_owned();
         let mut edit = self.begin();
@@ -106,7 +114,7 @@ impl SheetDocument {
         })?;
         self.put_wanted(&mut edit, wanted)?;
         // What lies on a single sorted row goes with it.
-        let stays = |at: Area| (at.rows() > 1 || !is_sorted(&at)).then_some(at);
+        let stays = |at: CellRange| (at.rows() > 1 || !is_sorted(&at)).then_some(at);
         self.put_attached(&mut edit, sheet, &attached, stays)?;
         self.keep_frozen(&mut edit, sheet, Axis::Row, frozen)?;
         self.put_notes(&mut edit, sheet, notes)?;
@@ -166,7 +174,13 @@ impl SheetDocument {
     }
 
     /// Moves shown lines before the line at position `to`. Cells move with them, and formulas follow.
-    pub fn move_lines(
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Merged`] if the move would split merged cells, [`EditError::Beyond`] if `to` is outside
+    /// the sheet, [`EditError::TooLarge`] if `count` is too high. Also if the sheet does not exist or the
+    /// document is broken.
+    pub fn move_dimension(
         &mut self,
         sheet: &str,
         axis: Axis,
@@ -193,7 +207,7 @@ impl SheetDocument {
         self.settle(&mut edit, sheet, axis, before)?;
         self.reorder(&mut edit, sheet, axis, None, |txn, order| put_before(txn, order, &next, ids))?;
         self.put_wanted(&mut edit, wanted)?;
-        self.put_attached(&mut edit, sheet, &attached, |area| Some(moving.area(axis, area)))?;
+        self.put_attached(&mut edit, sheet, &attached, |range| Some(moving.range(axis, range)))?;
         self.keep_frozen(&mut edit, sheet, axis, frozen)?;
         self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
@@ -275,11 +289,12 @@ impl SheetDocument {
     fn beside(
         &self,
         here: &Sheet,
-        area: Area,
+        range: CellRange,
         place: impl Fn(usize) -> usize,
     ) -> Vec<(Position, Typed, Option<Style>)> {
         let is_beside = |(row, col): &(usize, usize)| {
-            (area.first_row..=area.last_row).contains(row) && !(area.first_col..=area.last_col).contains(col)
+            (range.first_row..=range.last_row).contains(row)
+                && !(range.first_col..=range.last_col).contains(col)
         };
         let keys = here.cells.keys().chain(here.styles.keys());
         let places = keys.filter_map(|key| here.position(key)).filter(is_beside);
@@ -294,13 +309,13 @@ impl SheetDocument {
     }
 }
 
-/// Returns the ids of the deleted rows between the first and the last row of an area.
-fn deleted_between(here: &Sheet, area: Area) -> Vec<String> {
+/// Returns the ids of the deleted rows between the first and the last row of a range.
+fn deleted_between(here: &Sheet, range: CellRange) -> Vec<String> {
     let rows = &here.rows;
-    let (Some(first), Some(last)) = (rows.at(area.first_row), rows.at(area.last_row)) else {
+    let (Some(first), Some(last)) = (rows.at(range.first_row), rows.at(range.last_row)) else {
         return Vec::new();
     };
-    let is_between = |row: &Line| rows.comes_before(first, *row) && rows.comes_before(*row, last);
+    let is_between = |row: &DimensionKey| rows.comes_before(first, *row) && rows.comes_before(*row, last);
     let between = rows.deleted().filter(is_between);
     between.take(SHEET_LINES_AT_ONCE_MAX).map(|row| rows.id(row).into_owned()).collect()
 }
@@ -364,22 +379,22 @@ impl Moving {
         (self.place(first), self.place(last))
     }
 
-    /// Returns an area afterwards.
-    fn area(&self, axis: Axis, area: Area) -> Area {
+    /// Returns a range afterwards.
+    fn range(&self, axis: Axis, range: CellRange) -> CellRange {
         match axis {
             Axis::Row => {
-                let (first_row, last_row) = self.span(area.first_row, area.last_row);
-                Area { first_row, last_row, ..area }
+                let (first_row, last_row) = self.span(range.first_row, range.last_row);
+                CellRange { first_row, last_row, ..range }
             }
             Axis::Col => {
-                let (first_col, last_col) = self.span(area.first_col, area.last_col);
-                Area { first_col, last_col, ..area }
+                let (first_col, last_col) = self.span(range.first_col, range.last_col);
+                CellRange { first_col, last_col, ..range }
             }
         }
     }
 
     /// Returns true if merged cells would lose a part, or get other cells. Lines may move inside them.
-    fn tears(&self, axis: Axis, merged: Area) -> bool {
+    fn tears(&self, axis: Axis, merged: CellRange) -> bool {
         let (first, last) = match axis {
             Axis::Row => (merged.first_row, merged.last_row),
             Axis::Col => (merged.first_col, merged.last_col),

@@ -13,6 +13,12 @@ impl SheetDocument {
     /// Replaces a text in the content of cells, as if the person typed each of them again. The cells are read
     /// now, so what others wrote meanwhile stays. If one cell cannot be changed, none is. Of many cells,
     /// those that the person does not see [stay](Workbook::left_out) as they are.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if too many cells would change or their texts get too long,
+    /// [`EditError::Formula`] if a formula becomes invalid. Also if the sheet does not exist or the document
+    /// is broken.
     pub fn replace(&mut self, sheet: &str, replacement: &Replacement) -> Result<Edit, EditError> {
         let Replacement { query, only, cells_max, .. } = replacement;
         let matcher = query.matcher();

@@ -4,20 +4,27 @@ use shared::limits::{RULE_BYTES_MAX, SHEET_RULES_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::lines::base36;
-use super::{Area, EditError};
+use super::dimensions::base36;
+use super::{CellRange, EditError};
 use crate::rules::{Entry, KEY, Rule, Test};
 use crate::{Edit, SheetDocument, key, read};
 
 impl SheetDocument {
     /// Adds a rule of conditional formats after all others.
-    pub fn add_rule(&mut self, sheet: &str, area: Area, rule: &Rule) -> Result<Edit, EditError> {
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Condition`] if the rule is incomplete, [`EditError::Beyond`] if the range reaches outside
+    /// the sheet. [`EditError::TooLarge`] if the rule is too long, there are too many rules, or too many
+    /// cells would be searched for duplicates. Also if the sheet does not exist or the document is broken.
+    pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
         let corner =
             |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
-        let (one, other) = (corner(area.first_row, area.first_col)?, corner(area.last_row, area.last_col)?);
+        let (one, other) =
+            (corner(range.first_row, range.first_col)?, corner(range.last_row, range.last_col)?);
         let last = here.kept_rules.values().map(|kept| kept.order).fold(0.0, f64::max);
-        let entry = Entry { area: format!("{one},{other}"), order: last + 1.0, rule: rule.clone() };
+        let entry = Entry { range: format!("{one},{other}"), order: last + 1.0, rule: rule.clone() };
         let json = serde_json::to_string(&entry).unwrap_or_default();
         if json.len() > RULE_BYTES_MAX || here.rules().len() >= SHEET_RULES_MAX {
             return Err(EditError::TooLarge);
@@ -26,7 +33,7 @@ impl SheetDocument {
             return Err(EditError::Condition);
         }
         let filled = || here.cells.keys();
-        if rule.test == Test::Duplicate && !here.searched_areas(Some(area), filled).contains(&area) {
+        if rule.test == Test::Duplicate && !here.searched_ranges(Some(range), filled).contains(&range) {
             return Err(EditError::TooLarge);
         }
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
@@ -41,6 +48,10 @@ impl SheetDocument {
     }
 
     /// Removes a rule.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
     pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<Edit, EditError> {
         self.sheet(sheet)?;
         let mut edit = self.begin();

@@ -4,12 +4,17 @@ use shared::limits::{SHEET_NAME_CHARS_MAX, SHEETS_MAX};
 use yrs::{Any, Map};
 
 use super::EditError;
-use super::lines::base36;
+use super::dimensions::base36;
 use crate::genesis::make_sheet;
 use crate::{Edit, SHEETS, SheetDocument, SheetId, key, read};
 
 impl SheetDocument {
     /// Adds a sheet after the others, and returns its id. Without a name, it gets a free one.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Name`] if the name is taken or not allowed, [`EditError::TooLarge`] if there are too many
+    /// sheets, [`EditError::Broken`] if the document is broken.
     pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, Edit), EditError> {
         if self.workbook.sheets().len() >= SHEETS_MAX {
             return Err(EditError::TooLarge);
@@ -23,11 +28,16 @@ impl SheetDocument {
         let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| make_sheet(txn, sheets, &id, &name, order))?;
-        self.history.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
+        self.undo_stacks.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
         Ok((id, edit))
     }
 
     /// Renames a sheet. Formulas follow.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Name`] if the name is taken or not allowed. Also if the sheet does not exist or the
+    /// document is broken.
     pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<Edit, EditError> {
         self.sheet(sheet)?;
         let name = self.usable_name(name, Some(sheet))?;
@@ -35,6 +45,10 @@ impl SheetDocument {
     }
 
     /// Moves a sheet to a position among the others, from 0.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
     pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<Edit, EditError> {
         self.sheet(sheet)?;
         let others: Vec<f64> = self
@@ -55,6 +69,11 @@ impl SheetDocument {
     }
 
     /// Deletes a sheet. Formulas that refer to it show `#REF!`. Undo restores it.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Last`] if it is the only sheet. Also if the sheet does not exist or the document is
+    /// broken.
     pub fn delete_sheet(&mut self, sheet: &str) -> Result<Edit, EditError> {
         self.sheet(sheet)?;
         if self.workbook.sheets().len() == 1 {

@@ -12,8 +12,8 @@ fn at(cell: &str) -> Position {
     Position::named(cell).unwrap()
 }
 
-fn area(from: &str, to: &str) -> Area {
-    Area::between(at(from), at(to))
+fn range(from: &str, to: &str) -> CellRange {
+    CellRange::between(at(from), at(to))
 }
 
 impl Fixture {
@@ -83,14 +83,14 @@ fn a_format_that_was_given_to_a_cell_stays() {
     ] {
         let mut fixture = Fixture::new();
         let give = |style: &mut crate::Style| style.number_format = Some(code.to_owned());
-        fixture.document.restyle(FIRST_SHEET, area("A1", "A1"), give).unwrap();
+        fixture.document.restyle(FIRST_SHEET, range("A1", "A1"), give).unwrap();
         fixture.types("A1", typed);
         assert_eq!(fixture.shows("A1"), shows, "{typed} in {code}");
     }
     let mut fixture = Fixture::new();
     fixture
         .document
-        .restyle(FIRST_SHEET, area("A1", "A1"), |style| style.number_format = Some("@".into()))
+        .restyle(FIRST_SHEET, range("A1", "A1"), |style| style.number_format = Some("@".into()))
         .unwrap();
     fixture.types("A1", "12");
     assert_eq!((fixture.typed("A1"), fixture.shows("A1")), ("12".into(), "Some(Text(\"12\"))".into()));
@@ -126,16 +126,16 @@ fn what_is_shown_for_changing_a_cell_changes_nothing_when_it_is_typed() {
 fn one_cell_is_pasted_into_all_that_are_selected_and_a_block_as_often_as_it_fits() {
     let mut fixture = Fixture::new();
     fixture.types("A1", "=B1*2");
-    let copied = fixture.document.copy(FIRST_SHEET, area("A1", "A1")).unwrap();
-    fixture.document.paste(FIRST_SHEET, area("A2", "A4"), &copied).unwrap();
+    let copied = fixture.document.copy(FIRST_SHEET, range("A1", "A1")).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("A2", "A4"), &copied).unwrap();
     assert_eq!(fixture.all(&["A2", "A3", "A4", "A5"]), ["=B2*2", "=B3*2", "=B4*2", ""]);
     fixture.types("B1", "x");
-    let copied = fixture.document.copy(FIRST_SHEET, area("A1", "B1")).unwrap();
-    fixture.document.paste(FIRST_SHEET, area("C1", "F4"), &copied).unwrap();
+    let copied = fixture.document.copy(FIRST_SHEET, range("A1", "B1")).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("C1", "F4"), &copied).unwrap();
     assert_eq!(fixture.all(&["C1", "D1", "E4", "F4", "G1"]), ["=D1*2", "x", "=F4*2", "x", ""]);
-    fixture.document.paste(FIRST_SHEET, area("H1", "J1"), &copied).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("H1", "J1"), &copied).unwrap();
     assert_eq!(fixture.all(&["H1", "I1", "J1", "K1"]), ["=I1*2", "x", "", ""], "once where it does not fit");
-    fixture.document.paste_text(FIRST_SHEET, area("A8", "A9"), "$5\n").unwrap();
+    fixture.document.paste_text(FIRST_SHEET, range("A8", "A9"), "$5\n").unwrap();
     assert_eq!((fixture.shows("A8"), fixture.shows("A9")), ("$5.00".into(), "$5.00".into()));
 }
 
@@ -145,20 +145,20 @@ fn a_copied_formula_reads_the_same_cells_although_rows_came_or_were_sorted_meanw
     for (cell, text) in [("A1", "2"), ("A2", "1"), ("B5", "=$A$1+A5")] {
         fixture.types(cell, text);
     }
-    let copied = fixture.document.copy(FIRST_SHEET, area("B5", "B5")).unwrap();
-    fixture.document.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
-    fixture.document.paste(FIRST_SHEET, area("D6", "D7"), &copied).unwrap();
+    let copied = fixture.document.copy(FIRST_SHEET, range("B5", "B5")).unwrap();
+    fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("D6", "D7"), &copied).unwrap();
     assert_eq!(fixture.all(&["D6", "D7"]), ["=$A$2+C6", "=$A$2+C7"]);
-    let copied = fixture.document.copy(FIRST_SHEET, area("B6", "B6")).unwrap();
-    fixture.document.arrange_rows(FIRST_SHEET, area("A2", "A3"), &[2, 1]).unwrap();
-    fixture.document.paste(FIRST_SHEET, area("D8", "D8"), &copied).unwrap();
+    let copied = fixture.document.copy(FIRST_SHEET, range("B6", "B6")).unwrap();
+    fixture.document.sort_rows(FIRST_SHEET, range("A2", "A3"), &[2, 1]).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("D8", "D8"), &copied).unwrap();
     assert_eq!(fixture.typed("D8"), "=$A$2+C8", "as in the cell itself");
     // Its old text would read another cell now.
     fixture.types("B6", "new");
-    assert_eq!(fixture.document.paste(FIRST_SHEET, area("D9", "D9"), &copied), Err(EditError::CopyAgain));
-    let copied = fixture.document.copy(FIRST_SHEET, area("D8", "D8")).unwrap();
+    assert_eq!(fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied), Err(EditError::CopyAgain));
+    let copied = fixture.document.copy(FIRST_SHEET, range("D8", "D8")).unwrap();
     fixture.types("D8", "new");
-    fixture.document.paste(FIRST_SHEET, area("D9", "D9"), &copied).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied).unwrap();
     assert_eq!(fixture.typed("D9"), "=$A$2+C9", "no row has moved");
 }
 
@@ -188,9 +188,9 @@ fn what_refers_to_cut_cells_follows_them_and_undo_takes_back_all_at_once() {
     let all = ["A1", "A2", "A3", "C1", "C2", "C3", "D1", "B2", "B3", "B4"];
     let before = fixture.all(&all);
 
-    let cut = fixture.document.cut(FIRST_SHEET, area("A1", "A3")).unwrap();
+    let cut = fixture.document.cut(FIRST_SHEET, range("A1", "A3")).unwrap();
     assert_eq!(fixture.all(&all), before, "what is cut stays until it is pasted");
-    fixture.document.paste(FIRST_SHEET, area("B2", "B2"), &cut).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("B2", "B2"), &cut).unwrap();
     assert_eq!(
         fixture.all(&all),
         ["", "", "", "=B2+$B$3", "=SUM(B2:B4)", "=SUM(A1:A4)", "'=A1", "5", "=B2*2", "=B3+B9"]
@@ -210,18 +210,18 @@ fn cut_cells_go_to_another_sheet_and_over_themselves() {
     for (cell, text) in [("A1", "=A2+C1"), ("A2", "3"), ("C1", "=A1+A2")] {
         fixture.types(cell, text);
     }
-    let cut = fixture.document.cut(FIRST_SHEET, area("A1", "A2")).unwrap();
-    fixture.document.paste(FIRST_SHEET, area("A2", "A2"), &cut).unwrap();
+    let cut = fixture.document.cut(FIRST_SHEET, range("A1", "A2")).unwrap();
+    fixture.document.paste(FIRST_SHEET, range("A2", "A2"), &cut).unwrap();
     assert_eq!(fixture.all(&["A1", "A2", "A3", "C1"]), ["", "=A3+C1", "3", "=A2+A3"]);
-    let cut = fixture.document.cut(FIRST_SHEET, area("A2", "A3")).unwrap();
-    let edit = fixture.document.paste(FIRST_SHEET, area("A2", "A2"), &cut).unwrap();
+    let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A3")).unwrap();
+    let edit = fixture.document.paste(FIRST_SHEET, range("A2", "A2"), &cut).unwrap();
     assert_eq!(edit, Edit::default(), "they are there already");
 
-    let cut = fixture.document.cut(FIRST_SHEET, area("A2", "A2")).unwrap();
+    let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A2")).unwrap();
     // The cell is changed and moved before it is pasted.
     fixture.types("A2", "=A3*C1");
-    fixture.document.insert_lines(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
-    fixture.document.paste(&other, area("B2", "B2"), &cut).unwrap();
+    fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+    fixture.document.paste(&other, range("B2", "B2"), &cut).unwrap();
     let workbook = fixture.document.workbook();
     let sheet = workbook.sheet(&other).unwrap();
     assert_eq!(workbook.typed(sheet, sheet.key_at(1, 1).unwrap()), "=Sheet1!A4*Sheet1!C2");
@@ -235,9 +235,9 @@ fn a_whole_column_is_copied_as_far_as_the_sheet_is_filled() {
         fixture.types(cell, text);
     }
     let column =
-        |col: usize| Area { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
+        |col: usize| CellRange { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
     let copied = fixture.document.copy(FIRST_SHEET, column(0)).unwrap();
-    assert_eq!(copied.placed(column(2)), area("C1", "C4"));
+    assert_eq!(copied.placed(column(2)), range("C1", "C4"));
     fixture.document.paste(FIRST_SHEET, column(1), &copied).unwrap();
     assert_eq!(fixture.all(&["B1", "B2", "B3", "B4"]), ["1", "", "=B1", ""]);
 }
@@ -245,12 +245,12 @@ fn a_whole_column_is_copied_as_far_as_the_sheet_is_filled() {
 #[test]
 fn empty_rows_of_a_copied_column_stay_where_they_are() {
     let mut fixture = Fixture::new();
-    fixture.document.paste_text(FIRST_SHEET, area("A1", "A1"), "1\n\n3\n").unwrap();
+    fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "1\n\n3\n").unwrap();
     assert_eq!(fixture.all(&["A1", "A2", "A3"]), ["1", "", "3"]);
     let html = "<table><tr><td sdval=\"1234.567\" sdnum=\"1033;0;#,##0.00\">1,234.57</td></tr></table>";
-    assert!(fixture.document.paste_html(FIRST_SHEET, area("B1", "B1"), html).unwrap().is_some());
+    assert!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), html).unwrap().is_some());
     assert_eq!((fixture.typed("B1"), fixture.shows("B1")), ("1234.567".into(), "1,234.57".into()));
-    assert_eq!(fixture.document.paste_html(FIRST_SHEET, area("B1", "B1"), "<p>words</p>").unwrap(), None);
+    assert_eq!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), "<p>words</p>").unwrap(), None);
 }
 
 #[test]
@@ -267,19 +267,20 @@ fn what_refers_to_a_whole_column_follows_it_and_so_does_what_refers_to_empty_cel
     ] {
         fixture.types(cell, text);
     }
-    let column = |col| Area { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
+    let column =
+        |col| CellRange { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
     let formulas = ["F1", "F2", "F3", "F4"];
     let cut = fixture.document.cut(FIRST_SHEET, column(1)).unwrap();
-    assert_eq!(fixture.document.paste(FIRST_SHEET, area("C5", "C5"), &cut).unwrap_err(), EditError::Beyond);
+    assert_eq!(fixture.document.paste(FIRST_SHEET, range("C5", "C5"), &cut).unwrap_err(), EditError::Beyond);
     fixture.types("B60", "typed after it was cut");
     fixture.document.paste(FIRST_SHEET, column(2), &cut).unwrap();
     assert_eq!(fixture.all(&["B1", "B60", "C1", "C50", "C60"]), ["", "", "5", "7", "typed after it was cut"]);
     assert_eq!(fixture.all(&formulas), ["=SUM(C:C)", "=SUM($C$1:C100)+C900", "=SUM(A:B)", "=SUM(2:2)"]);
 
     fixture.document.type_into(&other, at("A200"), "replaced").unwrap();
-    fixture.document.insert_lines(&other, Axis::Row, 3, 1).unwrap();
+    fixture.document.insert_dimension(&other, Axis::Row, 3, 1).unwrap();
     let cut = fixture.document.cut(FIRST_SHEET, column(2)).unwrap();
-    fixture.document.paste(&other, area("A1", "A1"), &cut).unwrap();
+    fixture.document.paste(&other, range("A1", "A1"), &cut).unwrap();
     assert_eq!(
         fixture.all(&formulas),
         ["=SUM(Other!A:A)", "=SUM(Other!$A$1:A100)+Other!A900", "=SUM(A:B)", "=SUM(2:2)"]
@@ -295,9 +296,9 @@ fn exact_numbers_are_pasted_over_percents_as_they_are() {
     }
     let html = "<table><tr><td sdval=\"5\" sdnum=\"1033;0;General\">5</td></tr>\
                 <tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td></tr></table>";
-    fixture.document.paste_html(FIRST_SHEET, area("A1", "A1"), html).unwrap();
+    fixture.document.paste_html(FIRST_SHEET, range("A1", "A1"), html).unwrap();
     assert_eq!((fixture.shows("A1"), fixture.shows("A2")), ("5".into(), "25%".into()));
-    fixture.document.paste_text(FIRST_SHEET, area("A3", "A3"), "5\n0.5").unwrap();
+    fixture.document.paste_text(FIRST_SHEET, range("A3", "A3"), "5\n0.5").unwrap();
     assert_eq!(
         (fixture.shows("A3"), fixture.shows("A4")),
         ("5%".into(), "50%".into()),
@@ -308,12 +309,12 @@ fn exact_numbers_are_pasted_over_percents_as_they_are() {
 #[test]
 fn all_rows_from_one_on_look_different_at_the_cost_of_those_above() {
     let mut fixture = Fixture::new();
-    let all = Area { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..area("A1", "A1") };
-    let column = Area { last_row: SHEET_ROWS_MAX - 1, ..area("B1", "B1") };
+    let all = CellRange { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..range("A1", "A1") };
+    let column = CellRange { last_row: SHEET_ROWS_MAX - 1, ..range("B1", "B1") };
     fixture.document.restyle(FIRST_SHEET, column, |style| style.italic = true).unwrap();
-    fixture.document.restyle(FIRST_SHEET, area("C2", "C2"), |style| style.underline = true).unwrap();
+    fixture.document.restyle(FIRST_SHEET, range("C2", "C2"), |style| style.underline = true).unwrap();
     let edit =
-        fixture.document.restyle(FIRST_SHEET, Area { first_row: 29, ..all }, |style| style.bold = true);
+        fixture.document.restyle(FIRST_SHEET, CellRange { first_row: 29, ..all }, |style| style.bold = true);
     let bytes: usize = edit.unwrap().updates.iter().map(Vec::len).sum();
     assert!(bytes < 5_000, "{bytes} bytes");
     let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();

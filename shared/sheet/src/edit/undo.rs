@@ -14,18 +14,26 @@ use rustidocs_document::guard::Broken;
 use rustidocs_document::undo::{Direction, Undo};
 use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 
-use super::lines::order;
+use super::dimensions::order;
 use super::{Axis, EditError};
-use crate::history::{Reordering, Step};
-use crate::{CellKey, Edit, Line, Sheet, SheetDocument, key, read};
+use crate::undo_stacks::{Reordering, UndoEntry};
+use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, key, read};
 
 impl SheetDocument {
     /// Undoes the last of the author's own edits.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn undo(&mut self) -> Result<Edit, Broken> {
         self.go(Direction::Undo)
     }
 
     /// Redoes the last undone edit.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn redo(&mut self) -> Result<Edit, Broken> {
         self.go(Direction::Redo)
     }
@@ -47,7 +55,7 @@ impl SheetDocument {
         let mut undo = Undo::new(&self.document, &array, None);
         self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
         if let Some(step) = undo.next(Direction::Undo) {
-            self.history.lock().reordered(Reordering { sheet: sheet.into(), axis, sorted, step });
+            self.undo_stacks.lock().reordered(Reordering { sheet: sheet.into(), axis, sorted, step });
         }
         Ok(())
     }
@@ -60,7 +68,7 @@ impl SheetDocument {
         sheet: &str,
         is_moving: bool,
     ) -> Result<(), Broken> {
-        self.without_history(|document| {
+        self.without_undo(|document| {
             document.change(edit, |txn, sheets| {
                 if let Some(sheet) = read::part(txn, sheets, sheet) {
                     sheet.insert(txn, key::MOVING, is_moving);
@@ -70,7 +78,7 @@ impl SheetDocument {
     }
 
     fn go(&mut self, direction: Direction) -> Result<Edit, Broken> {
-        let Some((mut step, is_whole)) = self.history.lock().pop(direction) else {
+        let Some((mut step, is_whole)) = self.undo_stacks.lock().pop(direction) else {
             return Ok(Edit::default());
         };
         let len = step.len();
@@ -81,17 +89,17 @@ impl SheetDocument {
         if step.moves && edit.is_partial {
             return Ok(edit);
         }
-        self.without_history(|document| match step.reordering.take() {
+        self.without_undo(|document| match step.reordering.take() {
             Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
             None => document.swap_entries(&mut edit, &mut step),
         })?;
-        self.history.lock().went(direction, step);
+        self.undo_stacks.lock().went(direction, step);
         Ok(edit)
     }
 
     /// Keeps a step from deleting the last sheet, and new sheets and lines with content. The author's own
     /// later steps are undone by now, so that content is not theirs.
-    fn spare_used(&self, step: &mut Step, direction: Direction) {
+    fn spare_used(&self, step: &mut UndoEntry, direction: Direction) {
         let removes_new = step.adds && direction == Direction::Undo;
         for (path, writes) in &mut step.writes {
             let Some(sheet) = path.get(1).and_then(|id| self.workbook.sheet(id)) else { continue };
@@ -111,7 +119,12 @@ impl SheetDocument {
     }
 
     /// Carries out a step with a new order, and makes it the way back.
-    fn restore_order(&mut self, edit: &mut Edit, step: &mut Step, left: Reordering) -> Result<(), Broken> {
+    fn restore_order(
+        &mut self,
+        edit: &mut Edit,
+        step: &mut UndoEntry,
+        left: Reordering,
+    ) -> Result<(), Broken> {
         let Reordering { sheet, axis, sorted, step: back } = left;
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
         let (Some(array), Some(here)) = (array, self.workbook.sheet(&sheet)) else { return Ok(()) };
@@ -135,7 +148,7 @@ impl SheetDocument {
     }
 
     /// Exchanges the values of a step with those of the document.
-    fn swap_entries(&mut self, edit: &mut Edit, step: &mut Step) -> Result<(), Broken> {
+    fn swap_entries(&mut self, edit: &mut Edit, step: &mut UndoEntry) -> Result<(), Broken> {
         self.change(edit, |txn, _| {
             for (path, writes) in &mut step.writes {
                 let Some(map) = map_at(txn, path) else { continue };
@@ -165,7 +178,7 @@ fn is_blank(sheet: &Sheet) -> bool {
 }
 
 /// Returns the lines in which people see content or notes.
-fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<Line> {
+fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<DimensionKey> {
     let cells = sheet.cells.keys().chain(sheet.notes.keys().copied());
     let line = |key: CellKey| if axis == Axis::Row { key.row } else { key.col };
     cells.filter(|key| sheet.position(*key).is_some()).map(line).collect()

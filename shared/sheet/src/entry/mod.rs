@@ -7,12 +7,12 @@
 //!
 //! # Layout
 //!
-//! - `number`: numbers, amounts, percentages. `moment`: dates and times.
+//! - `number`: numbers, amounts, percentages. `date_time`: dates and times.
 //! - `signs`: finds the decimal sign and the order of dates that several texts have in common.
 //! - `again`: converts a value to the text that must be typed to get it.
 
 mod again;
-mod moment;
+mod date_time;
 mod number;
 mod signs;
 
@@ -75,7 +75,7 @@ impl Typed {
             _ if trimmed.eq_ignore_ascii_case("false") => return Typed::Bool(false),
             _ => {}
         }
-        let number = number::read(trimmed, &context.locale).or_else(|| moment::read(trimmed, context));
+        let number = number::read(trimmed, &context.locale).or_else(|| date_time::read(trimmed, context));
         number.map_or_else(|| Typed::Text(text.to_owned()), |(number, format)| Typed::Number(number, format))
     }
 }

@@ -308,8 +308,8 @@ proptest! {
             let text = again(number, format, &context.locale);
             let Typed::Number(typed, _) = Typed::parse(&text, &context) else { panic!("{number}: {text:?} is no number") };
             // A typed time is exact to the millisecond.
-            let is_moment = format.is_some_and(|format| format.contains(['h', 'y']));
-            let near = if is_moment { 1e-8 } else { 0.0 };
+            let is_date_time = format.is_some_and(|format| format.contains(['h', 'y']));
+            let near = if is_date_time { 1e-8 } else { 0.0 };
             prop_assert!((typed - number).abs() <= near, "{}: {:?} is {}", number, text, typed);
         }
     }

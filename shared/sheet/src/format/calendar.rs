@@ -16,16 +16,16 @@ const LAST_YEAR: i32 = 9999;
 
 /// A moment, exact to the millisecond. Rounding errors of added times are smaller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Moment {
+pub(crate) struct DateTimeSerial {
     /// Milliseconds since 1899-12-30.
     pub(crate) milliseconds: i64,
 }
 
-impl Moment {
+impl DateTimeSerial {
     /// Returns the moment of a number, or `None` if it is too large to be exact to the millisecond.
-    pub(crate) fn of(number: f64) -> Option<Moment> {
+    pub(crate) fn of(number: f64) -> Option<DateTimeSerial> {
         let milliseconds = (number * DAY as f64).round();
-        (milliseconds.abs() < EXACT_INTEGERS).then_some(Moment { milliseconds: milliseconds as i64 })
+        (milliseconds.abs() < EXACT_INTEGERS).then_some(DateTimeSerial { milliseconds: milliseconds as i64 })
     }
 
     /// Returns the number of the moment.
@@ -64,8 +64,11 @@ mod tests {
         assert_eq!(day(1900, 3, 1), Some(61));
         assert_eq!(day(2026, 2, 14), Some(46067));
         assert_eq!(day(2026, 2, 30), None);
-        assert_eq!(Moment::of(46067.0 + 14.5 / 24.0).map(Moment::time), Some(14 * 3_600_000 + 30 * 60_000));
-        assert_eq!(Moment::of(1e7).and_then(Moment::date), None);
-        assert_eq!((Moment::of(1e12), Moment::of(f64::NAN)), (None, None));
+        assert_eq!(
+            DateTimeSerial::of(46067.0 + 14.5 / 24.0).map(DateTimeSerial::time),
+            Some(14 * 3_600_000 + 30 * 60_000)
+        );
+        assert_eq!(DateTimeSerial::of(1e7).and_then(DateTimeSerial::date), None);
+        assert_eq!((DateTimeSerial::of(1e12), DateTimeSerial::of(f64::NAN)), (None, None));
     }
 }

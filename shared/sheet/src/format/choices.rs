@@ -1,6 +1,7 @@
 //! The number formats that menus offer, and formats with more or fewer decimals.
 
 use serde::Serialize;
+use ts_rs::TS;
 
 use super::code::Part;
 use super::decimal::Decimal;
@@ -8,7 +9,7 @@ use super::{CODE_BYTES_MAX, NumberFormat, NumberKind, show};
 use crate::locale::Locale;
 
 /// A number format that menus offer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Choice {
     /// As short as possible.
@@ -97,7 +98,7 @@ impl Choice {
             NumberKind::Currency => Choice::Currency,
             NumberKind::Percent => Choice::Percent,
             NumberKind::Text => Choice::Text,
-            NumberKind::Moment => match (format.is_dated(), has_time) {
+            NumberKind::DateTime => match (format.is_dated(), has_time) {
                 ((true, _), true) => Choice::DateTime,
                 ((true, _), false) => Choice::Date,
                 ((false, true), _) => Choice::Duration,
@@ -134,7 +135,7 @@ pub fn with_decimals(code: Option<&str>, number: f64, more: bool) -> Option<Stri
     };
     let format = NumberFormat::parse(code);
     let has_slash = format.sections.iter().any(|section| section.parts.contains(&Part::Slash));
-    if has_slash || format.number_kind() == NumberKind::Moment {
+    if has_slash || format.number_kind() == NumberKind::DateTime {
         return None;
     }
     let mut changed = code.to_owned();

@@ -128,7 +128,7 @@ impl Section {
     pub(super) const EMPTY: Section = Section { condition: None, parts: Vec::new() };
 
     /// Returns true if the section shows dates or times.
-    pub(super) fn is_moment(&self) -> bool {
+    pub(super) fn is_date_time(&self) -> bool {
         self.parts.iter().any(|part| part.is_date() || part.is_time())
     }
 
@@ -161,7 +161,7 @@ impl Section {
 
     /// Distinguishes minutes from months, and finds the literal text in a date.
     fn finish(mut self) -> Section {
-        if !self.is_moment() {
+        if !self.is_date_time() {
             return self;
         }
         let mut parts: Vec<Part> = Vec::with_capacity(self.parts.len());

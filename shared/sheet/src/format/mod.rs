@@ -45,7 +45,7 @@ pub enum NumberKind {
     /// Fractions, such as `1 3/4`.
     Fraction,
     /// Dates, times and durations.
-    Moment,
+    DateTime,
     /// Texts: typed input is kept as a text.
     Text,
 }
@@ -105,7 +105,7 @@ impl NumberFormat {
     /// Returns a number in this format.
     pub fn show(&self, number: f64, locale: &Locale) -> String {
         let (section, with_sign) = self.section(number);
-        if section.is_moment() {
+        if section.is_date_time() {
             return time::show(&section.parts, number, locale).unwrap_or_else(|| general(number, locale));
         }
         let (text, is_zero) = number::show(&section.parts, number.abs(), locale);
@@ -116,8 +116,8 @@ impl NumberFormat {
     pub fn number_kind(&self) -> NumberKind {
         let Some(section) = self.sections.first() else { return NumberKind::General };
         let has = |is: fn(&Part) -> bool| section.parts.iter().any(is);
-        if section.is_moment() {
-            NumberKind::Moment
+        if section.is_date_time() {
+            NumberKind::DateTime
         } else if has(|part| matches!(part, Part::Symbol(_))) {
             NumberKind::Currency
         } else if has(|part| matches!(part, Part::Percent)) {

@@ -2,7 +2,7 @@
 
 use chrono::Datelike;
 
-use super::calendar::{DAY, Moment};
+use super::calendar::{DAY, DateTimeSerial};
 use super::code::Part;
 use crate::locale::Locale;
 
@@ -12,7 +12,7 @@ const SECOND: i64 = 1_000;
 
 /// Returns the moment of a number as text, or `None` if it has no valid date.
 pub(super) fn show(parts: &[Part], number: f64, locale: &Locale) -> Option<String> {
-    let Moment { milliseconds } = Moment::of(number)?;
+    let DateTimeSerial { milliseconds } = DateTimeSerial::of(number)?;
     let is_duration = parts.iter().any(|part| matches!(part, Part::Elapsed(..)));
     let total = if is_duration { milliseconds.abs() } else { milliseconds };
     // Decimals of seconds are rounded, but minutes never are: 12:59 lasts until 13:00.
@@ -20,7 +20,7 @@ pub(super) fn show(parts: &[Part], number: f64, locale: &Locale) -> Option<Strin
         parts.iter().find_map(|part| if let Part::Fraction(places) = part { Some(*places) } else { None });
     let step = 10_i64.pow(3_usize.saturating_sub(step.unwrap_or(3)) as u32);
     let total = (total + step / 2).div_euclid(step) * step;
-    let date = Moment { milliseconds: total }.date();
+    let date = DateTimeSerial { milliseconds: total }.date();
     if date.is_none() && parts.iter().any(Part::is_date) {
         return None;
     }

@@ -8,6 +8,10 @@ use super::FormulaError;
 /// Checks the length and nesting of a formula in any form. Returns the number of unclosed parentheses.
 ///
 /// Repeated signs also count as nesting (`=----1`), because each is one level for a parser.
+///
+/// # Errors
+///
+/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of [`nesting`].
 pub fn check(formula: &str) -> Result<usize, FormulaError> {
     if formula.len() > FORMULA_BYTES_MAX {
         return Err(FormulaError::TooLong);
@@ -16,6 +20,11 @@ pub fn check(formula: &str) -> Result<usize, FormulaError> {
 }
 
 /// Like [`check`], but without the limit on length. It is for formulas that were made from a checked one.
+///
+/// # Errors
+///
+/// [`FormulaError::TooDeep`] if it is nested too deeply, [`FormulaError::Unbalanced`] if a closing bracket
+/// has no opening one, [`FormulaError::Quote`] if a quote is not closed.
 pub fn nesting(formula: &str) -> Result<usize, FormulaError> {
     let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
     for c in formula.chars() {

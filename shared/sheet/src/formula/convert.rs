@@ -9,10 +9,15 @@ use super::scan::{self, Piece};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
 use super::{FormulaError, REF_ERROR};
 use crate::address::{Corner, Part, Reference};
-use crate::{Area, Lines, Sheet, Workbook};
+use crate::{CellRange, Dimension, Sheet, Workbook};
 
 /// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A
 /// reference to a missing sheet stays as it was typed.
+///
+/// # Errors
+///
+/// [`FormulaError::Beyond`] if a reference leads outside its sheet, [`FormulaError::TooLong`] if the stored
+/// form is too long, and the errors of [`shift`].
 pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
     let open = check(typed)?;
     let mut out = String::with_capacity(typed.len() * 2);
@@ -71,20 +76,30 @@ pub fn show_with(
 
 /// Returns the cells of a stored formula that is only a reference with its sheet, such as most names have.
 /// `None` if it is something else, or if the cells are gone.
-pub fn referred<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, Area)> {
+pub fn referred<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, CellRange)> {
     let pieces = stored::pieces(stored.strip_prefix('=').unwrap_or(stored));
     let [stored::Piece::Reference(reference)] = &pieces[..] else { return None };
     let sheet = workbook.sheet(reference.sheet?)?;
-    Some((sheet, Area::from(&shown(sheet, reference)?)))
+    Some((sheet, CellRange::from(&shown(sheet, reference)?)))
 }
 
 /// Returns a shown formula as it reads after it was copied this number of rows down and columns to the right.
 /// Parts without `$` move.
+///
+/// # Errors
+///
+/// [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing bracket, an
+/// unclosed quote or a reserved character.
 pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaError> {
     map_references(typed, |_, target| shifted(target, rows, cols))
 }
 
 /// Adds `$` before every row and column of a shown formula.
+///
+/// # Errors
+///
+/// [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing bracket, an
+/// unclosed quote or a reserved character.
 pub fn absolute(typed: &str) -> Result<String, FormulaError> {
     let part = |part: Option<Part>| part.map(|part| Part { absolute: true, ..part });
     let corner = |corner: Corner| Corner { row: part(corner.row), col: part(corner.col) };
@@ -151,7 +166,7 @@ impl NamedCorner<'_> {
 }
 
 fn named_corner(sheet: &Sheet, corner: Corner) -> Result<NamedCorner<'_>, FormulaError> {
-    fn part(lines: &Lines, part: Option<Part>) -> Result<Option<(Cow<'_, str>, bool)>, FormulaError> {
+    fn part(lines: &Dimension, part: Option<Part>) -> Result<Option<(Cow<'_, str>, bool)>, FormulaError> {
         let Some(Part { position, absolute }) = part else { return Ok(None) };
         let line = lines.at(position).ok_or(FormulaError::Beyond)?;
         Ok(Some((lines.id(line), absolute)))
@@ -175,14 +190,14 @@ fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
     })
 }
 
-fn position(lines: &Lines, part: StoredPart<'_>) -> Option<Part> {
+fn position(lines: &Dimension, part: StoredPart<'_>) -> Option<Part> {
     let position = lines.position(lines.line(part.id)?)?;
     Some(Part { position, absolute: part.absolute })
 }
 
-/// Returns the ends of an area on one axis, the lower one first. Both are `None` for the whole axis.
+/// Returns the ends of a range on one axis, the lower one first. Both are `None` for the whole axis.
 fn span(
-    lines: &Lines,
+    lines: &Dimension,
     one: Option<StoredPart<'_>>,
     other: Option<StoredPart<'_>>,
 ) -> Option<(Option<Part>, Option<Part>)> {
@@ -216,7 +231,8 @@ fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
     Some(Reference { first: corner(target.first)?, last })
 }
 
-fn push_sheet_name(out: &mut String, name: &str) {
+/// Writes the name of a sheet as it stands before an address: in quotes if it needs them, and with `!`.
+pub fn push_sheet_name(out: &mut String, name: &str) {
     let plain = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_alphanumeric() || c == '_')
         && Reference::read(name).is_none()

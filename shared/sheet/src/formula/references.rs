@@ -7,7 +7,7 @@ use shared::limits::FORMULA_BYTES_MAX;
 use super::scan::{Piece, scan_unfinished};
 use super::stored::{StoredCorner, StoredPart, StoredReference};
 use crate::address::{Corner, Part, Reference};
-use crate::{Area, Sheet, SheetId, Workbook};
+use crate::{CellRange, Sheet, SheetId, Workbook};
 
 /// Number of colours for the references of a formula. With more references, the colours repeat.
 pub const COLORS: usize = 6;
@@ -20,7 +20,7 @@ pub struct Mark {
     /// Id of the sheet with its cells.
     pub sheet: SheetId,
     /// Its cells.
-    pub area: Area,
+    pub range: CellRange,
     /// Number of its colour. References to the same cells have the same colour.
     pub color: usize,
 }
@@ -38,18 +38,18 @@ pub fn marks(typed: &str, workbook: &Workbook, home: &str) -> Vec<Mark> {
             None => workbook.sheet(home),
         };
         let Some(sheet) = sheet.map(Sheet::id) else { continue };
-        let area = Area::from(&target);
-        let same = marks.iter().find(|mark| mark.area == area && mark.sheet == *sheet);
+        let range = CellRange::from(&target);
+        let same = marks.iter().find(|mark| mark.range == range && mark.sheet == *sheet);
         let color = same.map_or(colors % COLORS, |mark| mark.color);
         colors += usize::from(same.is_none());
-        marks.push(Mark { text, sheet: sheet.clone(), area, color });
+        marks.push(Mark { text, sheet: sheet.clone(), range, color });
     }
     marks
 }
 
 /// Changes the `$` of the reference around a byte of the text, as F4 does: `A1` becomes `$A$1`, then `A$1`,
 /// `$A1` and `A1` again. Returns the new text, and the byte after the reference.
-pub fn turn_dollars(typed: &str, caret: usize) -> Option<(String, usize)> {
+pub fn toggle_absolute(typed: &str, caret: usize) -> Option<(String, usize)> {
     if !typed.starts_with('=') {
         return None;
     }
@@ -81,16 +81,16 @@ pub fn turn_dollars(typed: &str, caret: usize) -> Option<(String, usize)> {
     Some((out, end))
 }
 
-/// Returns the stored reference to a cell, to an area, or to whole rows or columns. `None` if they are beyond
+/// Returns the stored reference to a cell, to a range, or to whole rows or columns. `None` if they are beyond
 /// the end of the sheet.
-pub fn refer(sheet: &Sheet, area: Area, names_sheet: bool, absolute: bool) -> Option<String> {
-    let whole_cols = area.rows() == sheet.rows().len();
-    let whole_rows = !whole_cols && area.cols() == sheet.cols().len();
+pub fn refer(sheet: &Sheet, range: CellRange, names_sheet: bool, absolute: bool) -> Option<String> {
+    let whole_cols = range.rows() == sheet.rows().len();
+    let whole_rows = !whole_cols && range.cols() == sheet.cols().len();
     let ids = |row: usize, col: usize| {
         let key = sheet.key_at(row, col)?;
         Some((sheet.rows().id(key.row), sheet.cols().id(key.col)))
     };
-    let (first, last) = (ids(area.first_row, area.first_col)?, ids(area.last_row, area.last_col)?);
+    let (first, last) = (ids(range.first_row, range.first_col)?, ids(range.last_row, range.last_col)?);
     let corner = |row, col| StoredCorner {
         row: (!whole_cols).then_some(StoredPart { id: row, absolute }),
         col: (!whole_rows).then_some(StoredPart { id: col, absolute }),
@@ -98,7 +98,7 @@ pub fn refer(sheet: &Sheet, area: Area, names_sheet: bool, absolute: bool) -> Op
     let reference = StoredReference {
         sheet: names_sheet.then(|| &**sheet.id()),
         first: corner(&first.0, &first.1),
-        last: (area.cells() > 1).then(|| corner(&last.0, &last.1)),
+        last: (range.cells() > 1).then(|| corner(&last.0, &last.1)),
     };
     let mut out = String::new();
     reference.write(&mut out);
@@ -133,7 +133,7 @@ mod tests {
         let wanted =
             [("A1:b2", 0, true), ("'Old prices'!C3", 1, false), ("$A$1:B2", 0, true), ("D:D", 2, true)];
         assert_eq!(read.collect::<Vec<_>>(), wanted);
-        assert_eq!(found[3].area.rows(), shared::limits::SHEET_ROWS_MAX);
+        assert_eq!(found[3].range.rows(), shared::limits::SHEET_ROWS_MAX);
         assert_eq!(marks("A1", document.workbook(), "s0"), []);
     }
 
@@ -142,13 +142,13 @@ mod tests {
         let mut text = "=2*Sheet1!a1+B2".to_owned();
         let mut seen = Vec::new();
         for _ in 0..4 {
-            let (next, end) = turn_dollars(&text, 12).unwrap();
+            let (next, end) = toggle_absolute(&text, 12).unwrap();
             assert!(next[..end].ends_with('1') && next.ends_with("+B2"), "{next} {end}");
             seen.push(next[10..end].to_owned());
             text = next;
         }
         assert_eq!(seen, ["$A$1", "A$1", "$A1", "A1"]);
-        assert_eq!(turn_dollars("=A:B", 4), Some(("=$A:$B".into(), 6)));
-        assert_eq!((turn_dollars("=1+2", 2), turn_dollars("A1", 1)), (None, None));
+        assert_eq!(toggle_absolute("=A:B", 4), Some(("=$A:$B".into(), 6)));
+        assert_eq!((toggle_absolute("=1+2", 2), toggle_absolute("A1", 1)), (None, None));
     }
 }

@@ -15,7 +15,7 @@ pub enum Piece<'a> {
     Reference {
         /// Name of the sheet in front of it, without quotes.
         sheet: Option<Cow<'a, str>>,
-        /// Address of the cell or area.
+        /// Address of the cell or range.
         target: Reference,
         /// Text of the reference as it was typed.
         typed: &'a str,
@@ -23,6 +23,11 @@ pub enum Piece<'a> {
 }
 
 /// Splits a formula. All pieces together give the same formula again.
+///
+/// # Errors
+///
+/// [`FormulaError::Quote`] if a quote is not closed, [`FormulaError::Character`] for a bracket that is
+/// reserved for stored references.
 pub fn scan(formula: &str) -> Result<Vec<Piece<'_>>, FormulaError> {
     let mut scan = Scan { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {

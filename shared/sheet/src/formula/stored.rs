@@ -18,7 +18,7 @@ pub enum Piece<'a> {
     Broken,
 }
 
-/// A cell or area by ids.
+/// A cell or range by ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredReference<'a> {
     /// Id of the sheet, if it is another one.
@@ -29,7 +29,7 @@ pub struct StoredReference<'a> {
     pub last: Option<StoredCorner<'a>>,
 }
 
-/// A cell, or one end of an area.
+/// A cell, or one end of a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredCorner<'a> {
     /// Id of the row; `None` in a whole column.
@@ -92,13 +92,13 @@ pub fn with_sheet(formula: &str, sheet: &str) -> String {
 impl<'a> StoredReference<'a> {
     /// Parses the text between the brackets.
     fn read(text: &'a str) -> Option<StoredReference<'a>> {
-        let (sheet, area) = match text.split_once('!') {
-            Some((sheet, area)) => (Some(sheet), area),
+        let (sheet, range) = match text.split_once('!') {
+            Some((sheet, range)) => (Some(sheet), range),
             None => (None, text),
         };
-        let (first, last) = match area.split_once(',') {
+        let (first, last) = match range.split_once(',') {
             Some((first, last)) => (StoredCorner::read(first)?, Some(StoredCorner::read(last)?)),
-            None => (StoredCorner::read(area)?, None),
+            None => (StoredCorner::read(range)?, None),
         };
         let alike = last.is_none_or(|last| {
             last.row.is_some() == first.row.is_some() && last.col.is_some() == first.col.is_some()

@@ -43,16 +43,16 @@ fn a_formula_follows_its_cells_when_lines_come_go_and_come_back() {
     let mut document = sheet();
     let formula = stored(document.workbook(), "=SUM(A2:A5)+A3");
     document.type_into(FIRST_SHEET, Position { row: 0, col: 1 }, "=SUM(A2:A5)+A3").unwrap();
-    document.insert_lines(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
+    document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
     assert_eq!(shown(document.workbook(), &formula), "=SUM(A4:A7)+A5");
-    document.delete_lines(FIRST_SHEET, Axis::Row, 6, 1).unwrap();
+    document.delete_dimension(FIRST_SHEET, Axis::Row, 6, 1).unwrap();
     assert_eq!(shown(document.workbook(), &formula), "=SUM(A4:A6)+A5");
-    document.delete_lines(FIRST_SHEET, Axis::Row, 4, 1).unwrap();
+    document.delete_dimension(FIRST_SHEET, Axis::Row, 4, 1).unwrap();
     assert_eq!(shown(document.workbook(), &formula), "=SUM(A4:A5)+#REF!");
-    document.delete_lines(FIRST_SHEET, Axis::Row, 3, 2).unwrap();
+    document.delete_dimension(FIRST_SHEET, Axis::Row, 3, 2).unwrap();
     assert_eq!(shown(document.workbook(), &formula), "=SUM(#REF!)+#REF!");
     let gone: Vec<_> = document.workbook().sheets()[0].rows().deleted().collect();
-    document.undelete_lines(FIRST_SHEET, Axis::Row, &gone).unwrap();
+    document.undelete_dimension(FIRST_SHEET, Axis::Row, &gone).unwrap();
     assert_eq!(shown(document.workbook(), &formula), "=SUM(A4:A7)+A5");
 }
 

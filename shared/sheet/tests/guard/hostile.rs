@@ -9,7 +9,7 @@ use rustidocs_document::update::wrap::{Exceptions, wrap};
 use rustidocs_document::update::{BadUpdate, Bounds, Update};
 use rustidocs_document::{Kind, TextDocument, text};
 use rustidocs_sheet::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Area, Axis, EditError, Position, SheetDocument};
+use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument};
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::testing::cases;
 use yrs::updates::decoder::Decode;
@@ -53,10 +53,10 @@ fn real_updates(kind: Kind) -> Vec<Vec<u8>> {
             let typed = ["1", "text", "=A1+B2", "=SUM(A1:C9)", "50%", "TRUE"][n % 6];
             updates.extend(sheet.type_into(FIRST_SHEET, at(n, n % 5), typed).unwrap().updates);
         }
-        updates.extend(sheet.insert_lines(FIRST_SHEET, Axis::Row, 2, 2).unwrap().updates);
-        updates.extend(sheet.delete_lines(FIRST_SHEET, Axis::Col, 1, 1).unwrap().updates);
-        updates.extend(sheet.move_lines(FIRST_SHEET, Axis::Row, 5, 2, 0).unwrap().updates);
-        updates.extend(sheet.merge(FIRST_SHEET, Area::between(at(1, 1), at(3, 3))).unwrap().updates);
+        updates.extend(sheet.insert_dimension(FIRST_SHEET, Axis::Row, 2, 2).unwrap().updates);
+        updates.extend(sheet.delete_dimension(FIRST_SHEET, Axis::Col, 1, 1).unwrap().updates);
+        updates.extend(sheet.move_dimension(FIRST_SHEET, Axis::Row, 5, 2, 0).unwrap().updates);
+        updates.extend(sheet.merge(FIRST_SHEET, CellRange::between(at(1, 1), at(3, 3))).unwrap().updates);
         updates.extend(sheet.add_sheet(None).unwrap().1.updates);
         updates.extend(sheet.undo().unwrap().updates);
     }

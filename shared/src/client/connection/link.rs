@@ -24,6 +24,10 @@ pub trait Connector: Display + Send + Sync + 'static {
     const IDLE_MAX: Option<Duration> = None;
 
     /// Connects, and does the handshake. Returns the connection, and an empty collection of replies.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the node cannot be reached in time, or refuses the handshake.
     fn connect(&self) -> impl Future<Output = Result<(Connection, Self::Replies), Failure>> + Send;
 
     /// Ends when the node has no use for a connection any more. Returns the reason.
@@ -68,6 +72,11 @@ impl<R: Replies> Link<R> {
 
     /// Puts a request into the queue, at most until `deadline`. Returns its result as a future. Only the
     /// timeout of the request ends that.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure::NotSent`] if the queue has no room before `deadline`. The future fails if the connection
+    /// cannot be made or is lost.
     pub async fn queue(
         &self,
         request: Request,

@@ -56,6 +56,10 @@ impl DocumentClient {
 
     /// Opens a document: subscribes to its channel, and then reads its state and log. A new document has
     /// neither of them.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Client::subscribe_sharded`] and [`Self::load`].
     pub async fn open(client: &Client, id: &DocumentId) -> Result<Opened, ClientError> {
         let document_client = DocumentClient::new(client, id);
         let subscription = client.subscribe_sharded(id.channel()).await?;
@@ -83,11 +87,20 @@ impl DocumentClient {
     }
 
     /// Publishes an awareness update on the channel, but not in the log.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::publish_message`].
     pub async fn publish_awareness(&self, update: &[u8]) -> Result<(), ClientError> {
         self.publish_message(&Message::Awareness(update)).await
     }
 
     /// Publishes a message on the channel, but not in the log. So *saved* does not cover it.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::TooLong`] if the message has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
+    /// [`Client::call`].
     pub async fn publish_message(&self, message: &Message<'_>) -> Result<(), ClientError> {
         let message = message.encode();
         if message.len() > MESSAGE_BYTES_MAX {
@@ -113,11 +126,20 @@ impl DocumentClient {
     }
 
     /// Reads the current state and log.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::TooLong`] if the log has more than [`LOG_BYTES_MAX`] bytes. Also if the cluster cannot
+    /// be reached, refuses a command, or holds a state or log that cannot be decoded.
     pub async fn load(&self) -> Result<CatchUp, ClientError> {
         self.read(LogId::START, true).await
     }
 
     /// Reads the current saved state, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Client::call`]. Also if the stored state cannot be decoded.
     pub async fn load_state(&self) -> Result<Option<State>, ClientError> {
         match self.client.call(Command::new("GET").key(self.id.state_key())).await? {
             Value::Null => Ok(None),
@@ -126,6 +148,11 @@ impl DocumentClient {
     }
 
     /// Reads the edits after this position. If the log was trimmed beyond it, reads the state too.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::TooLong`] if the log has more than [`LOG_BYTES_MAX`] bytes. Also if the cluster cannot
+    /// be reached, refuses a command, or holds a state or log that cannot be decoded.
     pub async fn read_log_since(&self, position: LogId) -> Result<CatchUp, ClientError> {
         self.read(position, false).await
     }

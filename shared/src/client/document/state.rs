@@ -50,11 +50,21 @@ impl State {
     }
 
     /// Decodes a state. The update is a slice of `bytes`, and is not validated.
+    ///
+    /// # Errors
+    ///
+    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the bytes end within the
+    /// header.
     pub fn decode(bytes: &Bytes) -> Result<State, BadState> {
         Ok(State { covers: State::decode_header(bytes)?, update: bytes.slice(HEADER_BYTES..) })
     }
 
     /// Decodes the position up to which a state covers the log, from its first [`HEADER_BYTES`].
+    ///
+    /// # Errors
+    ///
+    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the bytes end within the
+    /// header.
     pub fn decode_header(bytes: &[u8]) -> Result<LogId, BadState> {
         match bytes.first() {
             Some(&version) if version != VERSION => return Err(BadState::Version(version)),

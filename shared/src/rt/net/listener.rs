@@ -14,17 +14,29 @@ pub struct TcpListener(tcp::TcpListener);
 
 impl TcpListener {
     /// Listens on an address.
+    ///
+    /// # Errors
+    ///
+    /// The address is in use, does not belong to this machine, or needs privileges.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         tcp::TcpListener::bind(address).await.map(TcpListener)
     }
 
     /// Waits for the next connection.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot accept the connection, for example because the process has too many open files.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
         Ok((TcpStream(Link::Plain(stream)), peer))
     }
 
     /// The address on which it listens.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot report the address of the socket.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr()
     }
@@ -32,6 +44,10 @@ impl TcpListener {
 
 /// Listens on an address, on the current runtime. A listener on an IPv6 address takes no IPv4 connections.
 /// They need a listener of their own.
+///
+/// # Errors
+///
+/// The address is in use, does not belong to this machine, or needs privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     tcp::listen(address, backlog).map(TcpListener)
 }
@@ -46,6 +62,10 @@ pub struct Detached {
 
 impl Detached {
     /// Takes a connection from the runtime of this thread.
+    ///
+    /// # Errors
+    ///
+    /// The runtime cannot deregister the socket.
     pub fn from(stream: TcpStream) -> io::Result<Detached> {
         let (socket, session) = match stream.0 {
             Link::Plain(socket) => (socket, None),
@@ -58,6 +78,10 @@ impl Detached {
     }
 
     /// Gives the connection to the runtime of this thread.
+    ///
+    /// # Errors
+    ///
+    /// The runtime cannot register the socket.
     pub fn attach(self) -> io::Result<TcpStream> {
         let socket = self.socket.attach()?;
         Ok(TcpStream(match self.session {

@@ -49,6 +49,11 @@ fn syncable() -> io::Result<Host> {
 }
 
 /// Makes a folder.
+///
+/// # Errors
+///
+/// `AlreadyExists` if the path exists, `NotFound` if its parent does not. Also if the simulated disk is full
+/// or broken, or the process was killed.
 pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     writable()?;
@@ -62,42 +67,70 @@ pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
 }
 
 /// Makes a folder and its missing parents.
+///
+/// # Errors
+///
+/// The simulated disk is full or broken, or the process was killed.
 pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     writable()?;
     disk::create_dir_all(path)
 }
 
 /// Metadata of a file or folder.
+///
+/// # Errors
+///
+/// The path does not exist, or the process was killed.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     alive()?;
     disk::metadata(path)
 }
 
 /// Reads a whole file.
+///
+/// # Errors
+///
+/// The file does not exist, or the process was killed.
 pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     alive()?;
     disk::read(path)
 }
 
 /// Lists a folder.
+///
+/// # Errors
+///
+/// The folder does not exist, or the process was killed.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
     alive()?;
     disk::read_dir(path)
 }
 
 /// Reads a whole file as text.
+///
+/// # Errors
+///
+/// The file does not exist or is not UTF-8, or the process was killed.
 pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
     alive()?;
     disk::read_to_string(path)
 }
 
 /// Removes a folder and everything in it.
+///
+/// # Errors
+///
+/// The folder does not exist, or the process was killed.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     alive()?;
     disk::remove_dir_all(path)
 }
 
 /// Removes a name. A process that has the file open can still use it.
+///
+/// # Errors
+///
+/// The file does not exist, or the process was killed.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let host = alive()?;
@@ -112,24 +145,41 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 }
 
 /// Renames a file, and replaces another one if the new name exists.
+///
+/// # Errors
+///
+/// `from` does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     writable()?;
     disk::rename(from, to)
 }
 
 /// Replaces the contents of a file.
+///
+/// # Errors
+///
+/// The folder does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn write(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> io::Result<()> {
     writable()?;
     disk::write(path, bytes)
 }
 
 /// Makes the names in a folder durable: those that were created, renamed or removed.
+///
+/// # Errors
+///
+/// The folder does not exist, the simulated disk is broken, or the process was killed.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     syncable()?;
     disk::sync_dir(dir)
 }
 
 /// Makes a file and writes it durably. Simulated files have no owners.
+///
+/// # Errors
+///
+/// The file exists already, its folder does not, the simulated disk is full or broken, or the process was
+/// killed.
 pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).open(path)?;
     file.write_all(bytes)?;
@@ -138,11 +188,19 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
 }
 
 /// Makes a folder and its missing parents. A simulated machine has one user.
+///
+/// # Errors
+///
+/// The simulated disk is full or broken, or the process was killed.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     create_dir_all(path)
 }
 
 /// Does nothing, because a simulated machine has one user.
+///
+/// # Errors
+///
+/// Never fails in the simulation.
 pub fn make_private(_: &Path) -> io::Result<()> {
     Ok(())
 }
@@ -201,6 +259,11 @@ impl OpenOptions {
     }
 
     /// Opens the file.
+    ///
+    /// # Errors
+    ///
+    /// The file is missing or exists against the options, or the process was killed. Creating a file also
+    /// fails if the simulated disk is full or broken.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = path.as_ref().to_owned();
         let host = if self.makes && !disk::exists(&path) { writable()? } else { alive()? };
@@ -231,11 +294,20 @@ pub struct File {
 
 impl File {
     /// Opens a file for reading.
+    ///
+    /// # Errors
+    ///
+    /// The file does not exist, or the process was killed.
     pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().read(true).open(path)
     }
 
     /// Makes a file, or empties it.
+    ///
+    /// # Errors
+    ///
+    /// The folder does not exist, or the process was killed. Creating a new file also fails if the simulated
+    /// disk is full or broken.
     pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().write(true).create(true).truncate(true).open(path)
     }
@@ -254,6 +326,10 @@ impl File {
     }
 
     /// Another handle of the file, without a lock.
+    ///
+    /// # Errors
+    ///
+    /// The simulated file system cannot duplicate the handle.
     pub fn try_clone(&self) -> io::Result<File> {
         Ok(File {
             path: self.path.clone(),
@@ -266,12 +342,20 @@ impl File {
     }
 
     /// Metadata of the file.
+    ///
+    /// # Errors
+    ///
+    /// The file does not exist, or the process was killed.
     pub fn metadata(&self) -> io::Result<Metadata> {
         alive()?;
         self.file.metadata()
     }
 
     /// Cuts the file, or fills it with zeros up to this length, bytes.
+    ///
+    /// # Errors
+    ///
+    /// The simulated disk is full or broken, or the process was killed.
     pub fn set_len(&self, length: u64) -> io::Result<()> {
         writable()?;
         match &mut *self.orphan.lock() {
@@ -282,12 +366,20 @@ impl File {
     }
 
     /// Makes the bytes of the file durable.
+    ///
+    /// # Errors
+    ///
+    /// The simulated disk is broken, or the process was killed. A full disk is not an error.
     pub fn sync_all(&self) -> io::Result<()> {
         syncable()?;
         if self.orphan.lock().is_some() { Ok(()) } else { self.file.sync_all() }
     }
 
     /// Makes the bytes of the file durable.
+    ///
+    /// # Errors
+    ///
+    /// The simulated disk is broken, or the process was killed. A full disk is not an error.
     pub fn sync_data(&self) -> io::Result<()> {
         self.sync_all()
     }
@@ -403,12 +495,20 @@ impl Seek for File {
     }
 }
 
-/// Reserves space for these bytes. It fails when a write would fail.
+/// Reserves space for these bytes.
+///
+/// # Errors
+///
+/// The simulated disk is full or broken, or the process was killed.
 pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     writable().map(drop)
 }
 
 /// Does nothing: a simulated disk has no use for this hint.
+///
+/// # Errors
+///
+/// Never fails in the simulation.
 pub fn begin_writeback(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
     Ok(())
 }

@@ -57,11 +57,19 @@ impl<T: Send + 'static> JoinSet<T> {
     }
 
     /// The result of a task that has ended, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// [`JoinError`] if the task panicked or was aborted.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.try_join_next()
     }
 
     /// Waits until a task has ended. Returns `None` if the set is empty.
+    ///
+    /// # Errors
+    ///
+    /// [`JoinError`] if the task panicked or was aborted.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.join_next().await
     }

@@ -32,27 +32,46 @@ impl TcpStream {
     }
 
     /// Connects to an address.
+    ///
+    /// # Errors
+    ///
+    /// Nothing listens at the address, or the simulated network does not reach it.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
         TcpStream::of(turmoil::net::TcpStream::connect(to).await?)
     }
 
     /// Address of this end.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.local)
     }
 
     /// Address of the other end.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         Ok(self.peer)
     }
 
     /// Does nothing, because every write is a segment of its own.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub fn set_nodelay(&self, _: bool) -> io::Result<()> {
         Ok(())
     }
 
-    /// Reads the bytes that have arrived. Returns `WouldBlock` if there are none. No other task may wait on
-    /// the connection.
+    /// Reads the bytes that have arrived. No other task may wait on the connection.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         match self.read(&mut Context::from_waker(Waker::noop()), &mut buffer) {
@@ -62,6 +81,10 @@ impl TcpStream {
     }
 
     /// Reads like [`TcpStream::try_read`], to the end of a buffer.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         let mut bytes = vec![0; READ_BYTES];
         let read = self.try_read(&mut bytes)?;
@@ -70,6 +93,10 @@ impl TcpStream {
     }
 
     /// Reads bytes that stay there for the next read. Waits until there are some.
+    ///
+    /// # Errors
+    ///
+    /// The connection breaks before a byte arrives.
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         poll_fn(|cx| self.stream.lock().poll_peek(cx, &mut buffer)).await?;
@@ -77,11 +104,19 @@ impl TcpStream {
     }
 
     /// Writes the bytes that the socket takes now, and returns their number.
+    ///
+    /// # Errors
+    ///
+    /// `WouldBlock` if the socket takes nothing now. Any other error means that the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.lock().try_write(bytes)
     }
 
     /// Waits until the connection is ready for one of these operations.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         poll_fn(|cx| {
             let (mut stream, mut ready) = (self.stream.lock(), Ready::EMPTY);
@@ -98,11 +133,19 @@ impl TcpStream {
     }
 
     /// Waits until there are bytes to read.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub async fn readable(&self) -> io::Result<()> {
         self.ready(Interest::READABLE).await.map(drop)
     }
 
     /// Waits until the socket takes bytes.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub async fn writable(&self) -> io::Result<()> {
         self.ready(Interest::WRITABLE).await.map(drop)
     }
@@ -186,23 +229,39 @@ pub struct TcpListener(turmoil::net::TcpListener);
 
 impl TcpListener {
     /// Listens on an address, which must be 0.0.0.0 or loopback.
+    ///
+    /// # Errors
+    ///
+    /// The port is in use, or the address is of another kind.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         turmoil::net::TcpListener::bind(address).await.map(TcpListener)
     }
 
     /// Waits for the next connection.
+    ///
+    /// # Errors
+    ///
+    /// Only if the simulated network reports an error for the socket.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
         Ok((TcpStream::of(stream)?, peer))
     }
 
     /// The address on which it listens.
+    ///
+    /// # Errors
+    ///
+    /// Only if the simulated network reports an error for the socket.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr()
     }
 }
 
 /// Listens on an address, which must be 0.0.0.0 or loopback.
+///
+/// # Errors
+///
+/// The port is in use, or the address is of another kind.
 pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
     match pin!(turmoil::net::TcpListener::bind(address)).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(listener) => listener.map(TcpListener),
@@ -211,6 +270,10 @@ pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
 }
 
 /// Does nothing: in the simulation, a peer never disappears without its connections.
+///
+/// # Errors
+///
+/// Never fails in the simulation.
 pub fn keep_alive(_: &TcpStream, _: Duration) -> io::Result<()> {
     Ok(())
 }
@@ -221,11 +284,19 @@ pub struct Detached(TcpStream);
 
 impl Detached {
     /// Takes a connection.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub fn from(stream: TcpStream) -> io::Result<Detached> {
         Ok(Detached(stream))
     }
 
     /// Returns the connection.
+    ///
+    /// # Errors
+    ///
+    /// Never fails in the simulation.
     pub fn attach(self) -> io::Result<TcpStream> {
         Ok(self.0)
     }

@@ -221,6 +221,10 @@ impl List {
     }
 
     /// Reads a list that [`List::encode`] wrote.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value.
     pub fn decode(bytes: &[u8]) -> Result<List, DecodeError> {
         let mut reader = Reader::open(bytes)?;
         let mut list = List::new();

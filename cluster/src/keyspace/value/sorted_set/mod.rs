@@ -269,8 +269,12 @@ impl SortedSet {
         }
     }
 
-    /// Reads a sorted set that [`SortedSet::encode`] wrote. NaN, a wrong order or a repeated member is an
-    /// error.
+    /// Reads a sorted set that [`SortedSet::encode`] wrote.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value. Also for
+    /// NaN, a wrong order or a repeated member.
     pub fn decode(bytes: &[u8]) -> Result<SortedSet, DecodeError> {
         let mut reader = Reader::open(bytes)?;
         let count = reader.count(9)?;

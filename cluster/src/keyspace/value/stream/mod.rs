@@ -239,8 +239,12 @@ impl Stream {
         self.blocks.iter().for_each(|block| block.encode(out));
     }
 
-    /// Reads a stream that [`Stream::encode`] wrote. A wrong order of blocks, an empty block or a wrong count
-    /// is an error.
+    /// Reads a stream that [`Stream::encode`] wrote.
+    ///
+    /// # Errors
+    ///
+    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value. Also for a
+    /// wrong order of blocks, an empty block or a wrong count.
     pub fn decode(bytes: &[u8]) -> Result<Stream, DecodeError> {
         let mut reader = Reader::open(bytes)?;
         let mut stream = Stream {

@@ -117,6 +117,11 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 
 /// `SLOTSYNC version migration source slots`: another primary offers slots. The reply is `OK`, and frames
 /// follow.
+///
+/// # Errors
+///
+/// The version differs, an argument is malformed, this node is not in a cluster or has no log, or it may not
+/// take these slots now.
 pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
     let bus = bus(context)?;
     if args.int(1)? != VERSION as i64 {

@@ -15,6 +15,11 @@ pub const USER: &[u8] = b"default";
 pub const REDIS_VERSION: &str = "7.2.0";
 
 /// `AUTH [username] password`
+///
+/// # Errors
+///
+/// The user or password is wrong, or there are too many arguments. A password alone also fails if none is
+/// configured.
 pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (user, password) = match args.len() {
         2 => (USER, args.at(1)),
@@ -51,6 +56,11 @@ fn same(expected: &[u8], given: &[u8]) -> bool {
 }
 
 /// `HELLO [protover [AUTH username password] [SETNAME clientname]]`
+///
+/// # Errors
+///
+/// The protocol version, an option or the name is invalid, the credentials are wrong, or the client is not
+/// authenticated and sends none.
 pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let protocol = match args.get(1) {
         None => context.session.protocol,

@@ -13,6 +13,10 @@ use crate::server::session::Replies;
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// `PING [message]`
+///
+/// # Errors
+///
+/// [`CommandError::Arity`] if there is more than one message.
 pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 {
         return Err(CommandError::Arity("ping".into()));
@@ -30,12 +34,20 @@ pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 }
 
 /// `ECHO message`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn echo(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.bulk(args.at(1));
     Ok(())
 }
 
 /// `QUIT`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.close();
     reply.ok();
@@ -43,6 +55,10 @@ pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// `RESET`: restores the state of a new connection.
+///
+/// # Errors
+///
+/// Never fails.
 pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let session = &mut *context.session;
     session.transaction = None;
@@ -64,6 +80,10 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 
 /// `SELECT index`: there is only database 0. After a request for another one, commands on keys are refused
 /// until the client selects 0.
+///
+/// # Errors
+///
+/// The index is not 0.
 pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let index = args.int(1)?;
     // A client that ignores the error would otherwise use the wrong database.
@@ -79,6 +99,10 @@ pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 }
 
 /// `ASKING`
+///
+/// # Errors
+///
+/// The node is not in cluster mode.
 pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     cluster_only(context)?.asking = true;
     reply.ok();
@@ -86,6 +110,10 @@ pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'
 }
 
 /// `READONLY`
+///
+/// # Errors
+///
+/// The node is not in cluster mode.
 pub fn readonly(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     cluster_only(context)?.readonly = true;
     reply.ok();
@@ -93,6 +121,10 @@ pub fn readonly(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply
 }
 
 /// `READWRITE`
+///
+/// # Errors
+///
+/// The node is not in cluster mode.
 pub fn readwrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     cluster_only(context)?.readonly = false;
     reply.ok();

@@ -42,6 +42,10 @@ const MEMBERS: &[Subcommand] = &[
 ];
 
 /// `CLIENT subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn client(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("client", MEMBERS, context, args, reply)
 }
@@ -51,7 +55,11 @@ fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
     Ok(())
 }
 
-/// Returns a client name as text, or an error if it is not allowed.
+/// Returns a client name as text.
+///
+/// # Errors
+///
+/// The name has more than [`NAME_BYTES_MAX`] bytes, a space, or a byte that is not printable ASCII.
 pub fn valid_name(name: &[u8]) -> Result<String> {
     let allowed = |byte: &u8| (b'!'..=b'~').contains(byte);
     if !name.iter().all(allowed) || name.len() > NAME_BYTES_MAX {

@@ -46,6 +46,10 @@ fn line(client: &Client, now_ms: u64) -> String {
 }
 
 /// `CLIENT INFO`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.verbatim(&line(&context.session.client, context.clock.now_ms));
     Ok(())
@@ -62,6 +66,10 @@ fn is_type(client: &Client, name: &[u8]) -> Result<bool> {
 }
 
 /// `CLIENT LIST [TYPE type | ID id…]`
+///
+/// # Errors
+///
+/// The type is unknown, an id is not an integer, or the arguments have another form.
 pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut clients = context.node.clients.all();
     if args.len() == 4 && args.is(2, "type") {
@@ -103,6 +111,10 @@ impl Filter<'_> {
 }
 
 /// `CLIENT KILL ip:port`, `CLIENT KILL [ID id] [ADDR a] [LADDR a] [TYPE t] [USER u] [SKIPME yes|no]`
+///
+/// # Errors
+///
+/// A filter is unknown or has an invalid value. The first form also fails if no client has the address.
 pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (mut filter, mut skip_me) = (Filter::default(), true);
     let old_form = args.len() == 3;

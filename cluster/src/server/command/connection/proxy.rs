@@ -12,6 +12,10 @@ use crate::server::command::SessionContext;
 ///   token.
 /// - `CLIENT PROXY RESUME`: the forwarding node knows of all refusals until now.
 /// - `CLIENT PROXY CLAIM token`: WAIT and WAITAOF cover everything written since this token.
+///
+/// # Errors
+///
+/// [`CommandError::Syntax`] for any other form. `CLAIM` also fails if the node does not accept the token.
 pub fn proxy(
     context: &mut SessionContext<'_>,
     args: Args<'_>,

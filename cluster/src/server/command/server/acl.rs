@@ -17,6 +17,10 @@ const MEMBERS: &[Subcommand] = &[
 ];
 
 /// `ACL subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn acl(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("acl", MEMBERS, context, args, reply)
 }

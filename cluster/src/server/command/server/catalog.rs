@@ -20,6 +20,10 @@ const MEMBERS: &[Subcommand] = &[
 ];
 
 /// `COMMAND [subcommand …]`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 1 {
         reply.array(table::all().len());

@@ -20,6 +20,10 @@ const MEMBERS: &[Subcommand] = &[
 ];
 
 /// `CONFIG subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn config(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("config", MEMBERS, context, args, reply)
 }

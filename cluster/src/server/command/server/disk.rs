@@ -18,6 +18,10 @@ fn store(node: &Node) -> Result<&Store> {
 }
 
 /// `SAVE`: replies when everything written until now is on disk.
+///
+/// # Errors
+///
+/// The node keeps no log. A failure of the disk comes later, as the reply.
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let store = store(context.node)?;
     let (node, generation) = (Arc::clone(context.node), store.generation());
@@ -36,6 +40,10 @@ pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
 }
 
 /// `BGSAVE [SCHEDULE]`: rewrites the log, whose bases are the snapshot.
+///
+/// # Errors
+///
+/// [`CommandError::Syntax`] for any other argument. Also if the node keeps no log.
 pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 || args.len() == 2 && !args.is(1, "schedule") {
         return Err(CommandError::Syntax);
@@ -47,6 +55,10 @@ pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 }
 
 /// `BGREWRITEAOF`: rewrites all ranges, one after another.
+///
+/// # Errors
+///
+/// The node keeps no log.
 pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
     context.node.log.ask_rewrite();
@@ -55,6 +67,10 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 }
 
 /// `LASTSAVE`
+///
+/// # Errors
+///
+/// The node keeps no log.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
     reply.int(context.node.log.saved_s() as i64);
@@ -62,6 +78,11 @@ pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply
 }
 
 /// `SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]`. A node with a log always completes it.
+///
+/// # Errors
+///
+/// An option is unknown, or `SAVE` is given and the node keeps no log. `ABORT` always fails, because a
+/// shutdown is never pending.
 pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     if args.len() == 2 && args.is(1, "abort") {
         return Err(CommandError::text("ERR No shutdown in progress."));

@@ -31,6 +31,10 @@ const SECTIONS: &[Section] = &[
 ];
 
 /// `INFO [section…]`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn info(
     context: &mut SessionContext<'_>,
     args: Args<'_>,

@@ -20,6 +20,10 @@ const HELP: &[&str] = &[
 ];
 
 /// `MEMORY USAGE key [SAMPLES count] | STATS | DOCTOR | PURGE`
+///
+/// # Errors
+///
+/// The subcommand or its arguments are wrong.
 pub fn memory(
     context: &mut KeyContext<'_>,
     args: Args<'_>,

@@ -42,6 +42,10 @@ const DEBUG: &[Subcommand] = &[
 ];
 
 /// `TIME`: Unix seconds and microseconds.
+///
+/// # Errors
+///
+/// Never fails.
 pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = clock::now_us();
     reply.array(2);
@@ -51,6 +55,10 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
 }
 
 /// `SWAPDB index index`: there is one database.
+///
+/// # Errors
+///
+/// The node is in cluster mode, or an index is not 0.
 pub fn swapdb(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR SWAPDB is not allowed in cluster mode"));
@@ -65,6 +73,10 @@ pub fn swapdb(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 }
 
 /// `SLOWLOG subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("slowlog", SLOWLOG, context, args, reply)
 }
@@ -103,6 +115,10 @@ fn slowlog_reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Repl
 }
 
 /// `LATENCY subcommand …`: the node does not monitor latency events.
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
 pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("latency", LATENCY, context, args, reply)
 }
@@ -123,6 +139,10 @@ fn latency_doctor(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 }
 
 /// `DEBUG subcommand …`
+///
+/// # Errors
+///
+/// `enable-debug-command` does not allow this client, or the subcommand is unknown or fails.
 pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let is_local = context.session.client.peer.ip().to_canonical().is_loopback();
     if !(context.config.debug_for == DebugFor::All || context.config.debug_for == DebugFor::Local && is_local)

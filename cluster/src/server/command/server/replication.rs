@@ -30,6 +30,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// `REPLICAOF host port`, `REPLICAOF NO ONE`: replies when the node has its new role.
+///
+/// # Errors
+///
+/// The node is in cluster mode, the port is invalid, or the node keeps no log. `NO ONE` fails while the
+/// replica has only a part of the data.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -93,6 +98,11 @@ async fn follow(node: Arc<Node>, source: Source) -> Vec<u8> {
 ///
 /// The reply is `SYNC node term`, which names the primary. Frames follow ([`crate::replication::frame`]).
 /// Outside of a cluster both nodes are `-`, and the term is 0.
+///
+/// # Errors
+///
+/// The version differs, an argument is malformed, or another node has the replica's id. Also if this node
+/// keeps no log, is a replica, or cannot serve as a primary now.
 pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.int(1)? != LINK_VERSION as i64 {
         return Err(CommandError::owned(format!("ERR this node speaks version {LINK_VERSION} of REPLSYNC")));
@@ -170,6 +180,10 @@ fn offsets(text: &[u8]) -> Option<Offsets> {
 }
 
 /// `ROLE`
+///
+/// # Errors
+///
+/// Never fails.
 pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let node = context.node;
     match node.replication.role() {
@@ -338,6 +352,10 @@ async fn wait_for(timeout: Option<Duration>) {
 
 /// `WAIT numreplicas timeout`: replies when this many replicas have the writes of this connection, or when
 /// the time is over. The reply is the number of replicas that have them.
+///
+/// # Errors
+///
+/// This node is a replica, an argument is invalid, or the node has changed its role since the writes.
 pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(
@@ -385,6 +403,11 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// In a cluster this node counts only when all replicas that could be elected in its place have the writes on
 /// disk. Then no failover can lose them.
+///
+/// # Errors
+///
+/// This node is a replica, an argument is invalid, or the node has changed its role since the writes. Also if
+/// the log has failed, or `numlocal` is 1 and there is no log.
 pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(

@@ -2,13 +2,13 @@
 
 use relm4::gtk;
 use rustidocs_sheet::Axis;
-use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::outline::Group;
 
 use super::super::marks::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};
 use super::{Colors, Frame, Pane, fill, outline};
-use crate::sheet::grid::LinesEvent;
+use crate::sheet::grid::DimensionEvent;
 
 /// Side of a button, pixels.
 const BUTTON: f64 = 11.0;
@@ -44,7 +44,7 @@ impl Model {
         x: f64,
         y: f64,
         scroll: (f64, f64),
-    ) -> Option<LinesEvent> {
+    ) -> Option<DimensionEvent> {
         let inside = self.inside(x, y, scroll);
         let (axis, along, across) = match (x < self.header_width(), y < HEADER_HEIGHT) {
             (true, false) => (Axis::Row, inside.1, x),
@@ -55,7 +55,10 @@ impl Model {
         let mut buttons = self.group_buttons(axis);
         let Group { first, last, collapsed, .. } =
             buttons.find(|button| is_hit(along, button.along) && is_hit(across, button.across))?.group;
-        Some(LinesEvent::Collapse(Some(LineRange { axis, at: first, count: last + 1 - first }), !collapsed))
+        Some(DimensionEvent::Collapse(
+            Some(DimensionRange { axis, at: first, count: last + 1 - first }),
+            !collapsed,
+        ))
     }
 }
 
@@ -120,7 +123,7 @@ mod tests {
             .set_groups([vec![group(1, 6, 1, false), group(4, 5, 2, true)], vec![group(2, 3, 1, false)]]);
         assert_eq!(model.header_width(), plain + 2.0 * LEVEL_WIDTH);
         let at = |x: f64, y: f64| match model.group_button_at(x, y, (0.0, ROW_HEIGHT)) {
-            Some(LinesEvent::Collapse(Some(lines), collapse)) => Some((lines.axis, lines.at, collapse)),
+            Some(DimensionEvent::Collapse(Some(lines), collapse)) => Some((lines.axis, lines.at, collapse)),
             _ => None,
         };
         // The sheet is scrolled by one row.

@@ -23,7 +23,7 @@ impl Frame<'_> {
     pub(super) fn references(&self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
         for (cells, number) in &self.model.referred {
             let color = colors::reference(widget, *number);
-            let (x, y, width, height) = self.area(cells);
+            let (x, y, width, height) = self.range(cells);
             fill(snapshot, &with_alpha(&color, 0.10), x, y, width, height);
             outline(snapshot, &color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
         }
@@ -43,8 +43,8 @@ impl Frame<'_> {
         let merges = self.merges(rows, cols);
         let start = |row: usize| Position { row, col: 0 };
         for (at, _) in self.model.notes.range(start(rows.start)..start(rows.end.max(rows.start))) {
-            let merged = merges.iter().find(|area| area.contains((at.row, at.col)));
-            let (x, y, width, height) = self.pixels(merged.copied().unwrap_or(sheet::Area::cell(*at)));
+            let merged = merges.iter().find(|range| range.contains((at.row, at.col)));
+            let (x, y, width, height) = self.pixels(merged.copied().unwrap_or(sheet::CellRange::cell(*at)));
             if width <= 0.0 || height <= 0.0 {
                 // The mark of a hidden cell would lie on its neighbour.
                 continue;
@@ -72,7 +72,7 @@ impl Frame<'_> {
         );
         let Some(text) = self.model.notes.get(&shown) else { return };
         let ((left, top), (x, y, width, height)) =
-            (self.model.pane_start(shown), self.area(&Selection::cell(shown)));
+            (self.model.pane_start(shown), self.range(&Selection::cell(shown)));
         if x + width > left && y + height > top && x < self.width && y < self.height {
             self.note(widget, snapshot, colors, shown, text);
         }
@@ -93,7 +93,7 @@ impl Frame<'_> {
         let (text_width, text_height) = layout.pixel_size();
         let width = f64::from(text_width) + 2.0 * NOTE_PADDING;
         let height = f64::from(text_height) + 2.0 * NOTE_PADDING;
-        let (left, top, cell_width, _) = self.area(&Selection::cell(at));
+        let (left, top, cell_width, _) = self.range(&Selection::cell(at));
         // The note is at the right of its cell, or at the left if there is no room.
         let right = left + cell_width + 4.0;
         let x = if right + width <= self.width { right } else { (left - width - 4.0).max(0.0) };
@@ -111,7 +111,7 @@ impl Frame<'_> {
 
     /// The arrow at the right of the active cell that opens its list.
     fn arrow(&self, snapshot: &gtk::Snapshot, colors: &Colors, active: Position) {
-        let (x, y, width, height) = self.area(&Selection::cell(active));
+        let (x, y, width, height) = self.range(&Selection::cell(active));
         if height <= 0.0 {
             return;
         }

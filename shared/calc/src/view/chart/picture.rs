@@ -54,6 +54,11 @@ pub(super) enum Side {
 
 impl Plot {
     /// Draws the plot as an SVG file.
+    ///
+    /// # Errors
+    ///
+    /// [`Unfit`] if the numbers do not suit this kind of chart: they fit on no axis, there are too many bars
+    /// or slices, or a pie has negative numbers or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, Unfit> {
         let size = self.size.map(|pixels| pixels * UNITS as u32);
         let mut svg = String::new();

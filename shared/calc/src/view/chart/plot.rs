@@ -1,7 +1,7 @@
 //! What a chart shows: names and numbers, read from the cells.
 
 use rustidocs_sheet::address::column_name;
-use rustidocs_sheet::{Area, Axis, CellKey, Chart, ChartKind, DataLayout, Locale, Position, Sheet};
+use rustidocs_sheet::{Axis, CellKey, CellRange, Chart, ChartKind, DataLayout, Locale, Position, Sheet};
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
@@ -91,18 +91,24 @@ impl Unfit {
 impl Values {
     /// Returns what a chart shows, without hidden rows and columns, and without rows that a filter leaves
     /// out.
+    ///
+    /// # Errors
+    ///
+    /// [`Unfit::Deleted`] if the cells were deleted, [`Unfit::TooMany`] or [`Unfit::TooManySeries`] if there
+    /// are too many. [`Unfit::NoNumbers`] or [`Unfit::NoCoordinates`] if the numbers that the chart needs are
+    /// missing.
     pub fn plot(&self, sheet: &Sheet, chart: &Chart) -> Result<Plot, Unfit> {
-        let area = self.drawn_area(sheet, chart)?;
+        let range = self.drawn_range(sheet, chart)?;
         let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
         let shown = |axis: Axis, first: usize, last: usize| -> Vec<usize> {
             let lines = sheet.lines(axis);
             let is_shown = |at: &usize| lines.at(*at).is_some_and(|line| lines.is_seen(line));
             (first..=last).filter(is_shown).collect()
         };
-        let rows = shown(Axis::Row, area.first_row + usize::from(header_row), area.last_row);
-        let cols = shown(Axis::Col, area.first_col + usize::from(header_col), area.last_col);
-        let top = header_row.then_some(area.first_row);
-        let side = header_col.then_some(area.first_col);
+        let rows = shown(Axis::Row, range.first_row + usize::from(header_row), range.last_row);
+        let cols = shown(Axis::Col, range.first_col + usize::from(header_col), range.last_col);
+        let top = header_row.then_some(range.first_row);
+        let side = header_col.then_some(range.first_col);
         // `names` has the names of the series, and `labels` those of the points.
         let (mut points, lines, names, labels) =
             if series_in_rows { (cols, rows, side, top) } else { (rows, cols, top, side) };
@@ -175,14 +181,14 @@ impl Values {
     }
 
     /// The cells of a chart, without those after the last content.
-    fn drawn_area(&self, sheet: &Sheet, chart: &Chart) -> Result<Area, Unfit> {
-        let mut area = chart.area(sheet).ok_or(Unfit::Deleted)?;
-        if area.cells() > CHART_CELLS_MAX {
+    fn drawn_range(&self, sheet: &Sheet, chart: &Chart) -> Result<CellRange, Unfit> {
+        let mut range = chart.range(sheet).ok_or(Unfit::Deleted)?;
+        if range.cells() > CHART_CELLS_MAX {
             let Position { row, col } = self.used(sheet);
-            area.last_row = area.last_row.min(row.saturating_sub(1)).max(area.first_row);
-            area.last_col = area.last_col.min(col.saturating_sub(1)).max(area.first_col);
+            range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
+            range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
         }
-        if area.cells() > CHART_CELLS_MAX { Err(Unfit::TooMany) } else { Ok(area) }
+        if range.cells() > CHART_CELLS_MAX { Err(Unfit::TooMany) } else { Ok(range) }
     }
 }
 

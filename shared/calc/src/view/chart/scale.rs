@@ -38,8 +38,8 @@ impl Scale {
         code: Option<&str>,
         locale: &Locale,
     ) -> Result<Scale, Unfit> {
-        let is_moment =
-            code.is_some_and(|code| NumberFormat::parse(code).number_kind() == NumberKind::Moment);
+        let is_date_time =
+            code.is_some_and(|code| NumberFormat::parse(code).number_kind() == NumberKind::DateTime);
         let ends = |(low, high): (f64, f64), number: f64| (low.min(number), high.max(number));
         let (mut low, mut high) = numbers.fold((f64::INFINITY, f64::NEG_INFINITY), ends);
         if low > 0.0 && low < zero_share * high {
@@ -52,7 +52,7 @@ impl Scale {
             // All numbers are equal.
             (low, high) = match low {
                 0.0 => (0.0, 1.0),
-                same if is_moment => (same - 1.0, same + 1.0),
+                same if is_date_time => (same - 1.0, same + 1.0),
                 same => (same.min(0.0), same.max(0.0)),
             };
         }
@@ -60,7 +60,7 @@ impl Scale {
         if !span.is_finite() || span < low.abs().max(high.abs()) * 1e-12 || span < 1e-300 {
             return Err(Unfit::Range);
         }
-        let step = step(span / steps, is_moment);
+        let step = step(span / steps, is_date_time);
         let (first, last) = ((low / step).floor(), (high / step).ceil());
         let places = std::iter::successors(Some(first), |at| Some(at + 1.0)).take_while(|at| *at <= last);
         let places: Vec<f64> = places.map(|at| rounded(at * step)).collect();
@@ -70,7 +70,7 @@ impl Scale {
         if !(high - low).is_finite() {
             return Err(Unfit::Range);
         }
-        let texts = texts(&places, code, is_moment, locale);
+        let texts = texts(&places, code, is_date_time, locale);
         Ok(Scale { low, high, marks: places.into_iter().zip(texts).collect() })
     }
 
@@ -128,8 +128,8 @@ impl ValueFormatter<f64> for Scale {
 }
 
 /// Returns the next round number.
-fn step(least: f64, is_moment: bool) -> f64 {
-    if is_moment && least < 1.0 {
+fn step(least: f64, is_date_time: bool) -> f64 {
+    if is_date_time && least < 1.0 {
         let fits = MINUTES.into_iter().find(|minutes| minutes / MINUTES_PER_DAY >= least * 0.999);
         return fits.unwrap_or(MINUTES_PER_DAY) / MINUTES_PER_DAY;
     }
@@ -144,18 +144,18 @@ fn rounded(number: f64) -> f64 {
 }
 
 /// Returns the numbers as the cells show them. If some of them would look equal, they are shown more exactly.
-fn texts(numbers: &[f64], code: Option<&str>, is_moment: bool, locale: &Locale) -> Vec<String> {
+fn texts(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: &Locale) -> Vec<String> {
     let in_format = |code: Option<&str>| -> Vec<String> {
         let show = |number: &f64| {
             let text = format::show(*number, code, locale);
-            let is_long = !is_moment && text.chars().count() > LETTERS_MAX;
+            let is_long = !is_date_time && text.chars().count() > LETTERS_MAX;
             if is_long { format::fitted(*number, LETTERS_MAX, locale).unwrap_or(text) } else { text }
         };
         numbers.iter().map(show).collect()
     };
     let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
     let usual = if is_whole { Some("#,##0") } else { None };
-    let with_time = code.filter(|_| is_moment).map(|code| format!("{code} hh:mm"));
+    let with_time = code.filter(|_| is_date_time).map(|code| format!("{code} hh:mm"));
     let formats = [code.or(usual), with_time.as_deref().or(code)];
     let mut shown = formats.into_iter().map(in_format);
     let differ = |texts: &Vec<String>| texts.windows(2).all(|pair| pair[0] != pair[1]);

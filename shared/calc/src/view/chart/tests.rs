@@ -1,10 +1,10 @@
 //! Pictures of charts: right, or a sentence.
 
 use proptest::prelude::*;
-use rustidocs_sheet::action::LineRange;
+use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::{
-    Action, Area, Axis, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
+    Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
 };
 
 use super::plot::Series;
@@ -20,7 +20,7 @@ fn charted(rows: &[&str]) -> SheetDocument {
     });
     document.type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
     let first = Position::default();
-    let all = Area::between(first, Position { row: rows.len() - 1, col: rows[0].matches('|').count() });
+    let all = CellRange::between(first, Position { row: rows.len() - 1, col: rows[0].matches('|').count() });
     document.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(all))).unwrap();
     document
 }
@@ -43,7 +43,7 @@ fn of_kind(kind: ChartKind) -> ChartChange {
 fn only_numbers_of_shown_cells_are_drawn() {
     let mut document =
         charted(&["Item|Price|Note|Cost", "Tea|3|x|1", "Milk|none|y|2", "Salt||z|4", "Oil|7|x|8"]);
-    let hidden = LineRange { axis: Axis::Row, at: 4, count: 1 };
+    let hidden = DimensionRange { axis: Axis::Row, at: 4, count: 1 };
     document.act(FIRST_SHEET, &Action::Hide(hidden)).unwrap();
     let shown = plot(&document).unwrap();
     let series = |name: &str, color, values: [Option<f64>; 3]| Series {
@@ -87,7 +87,7 @@ fn what_cannot_be_drawn_is_said() {
     assert_eq!(svg(&many, ChartKind::Column), Err(Unfit::TooNarrow));
     assert_eq!(svg(&many, ChartKind::Line), Ok(()));
     let mut document = charted(&["a|3", "b|4"]);
-    document.delete_lines(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
+    document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
     assert_eq!(plot(&document), Err(Unfit::Deleted));
 }
 

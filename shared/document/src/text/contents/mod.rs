@@ -63,6 +63,10 @@ pub struct Contents {
 
 impl Contents {
     /// Reads the contents of a document.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or its encoded state cannot be read back.
     pub fn read(document: &Document) -> Result<Contents, Broken> {
         let bytes = document.encode_since(&StateVector::new())?;
         let lists = Lists::read(document.kind(), &bytes).map_err(|_| Broken)?;

@@ -1,0 +1,66 @@
+//! The same steps in window, page and API make the same workbook.
+
+use std::path::Path;
+
+use rustidocs_sheet::SheetDocument;
+use serde_json::json;
+use shared::testing::Script;
+use shared::testing::curl::curl;
+
+use crate::desktop::Desktop;
+
+/// The cell at which a person begins, the text and the keys that follow, and the command of a program.
+const STEPS: [(&str, &str, &[&str], &str); 11] = [
+    ("A1", "10", &["Return"], r#"{"do":"type","at":"A1","text":"10"}"#),
+    ("A2", "$30", &["Return"], r#"{"do":"append_rows","values":[["$30"]]}"#),
+    ("A3", "20", &["Return"], r#"{"do":"set_values","range":"A3","values":[[20]]}"#),
+    ("B1", "=A1*2", &["Return"], r#"{"do":"type","at":"B1","text":"=A1*2"}"#),
+    ("B1", "", &["shift+Down", "shift+Down", "ctrl+d"], r#"{"do":"fill","range":"B1:B3","axis":"rows"}"#),
+    ("A4", "=sum(a1:b3", &["Return"], r#"{"do":"type","at":"A4","text":"=sum(a1:b3"}"#),
+    ("A4", "", &["ctrl+b"], r#"{"do":"bold","range":"A4"}"#),
+    ("A1", "", &["shift+space", "alt+Down"], r#"{"do":"table","what":"move","range":"1:1","axis":"rows"}"#),
+    ("B3", "", &["Delete"], r#"{"do":"clear","range":"B3"}"#),
+    ("B3", "", &["ctrl+z"], r#"{"do":"undo"}"#),
+    ("C1", "done", &["Return"], r#"{"do":"type","at":"C1","text":"done"}"#),
+];
+
+/// Returns the content and the style of the first cells.
+fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
+    let state = curl(&[&format!("{documents}/{id}/content?as=yjs")]);
+    let document = SheetDocument::load(1, &state).unwrap();
+    let (workbook, sheet) = (document.workbook(), document.workbook().sheets().first().unwrap());
+    let keys = (0..4).flat_map(|row| (0..3).filter_map(move |col| sheet.key_at(row, col)));
+    keys.map(|key| (workbook.typed(sheet, key), format!("{:?}", sheet.style(key)))).collect()
+}
+
+#[test]
+fn window_page_and_api_end_with_the_same_workbook() {
+    let desktop = Desktop::new("parity");
+    let documents = format!("http://{}/documents", desktop.service.address());
+    for id in ["page", "api"] {
+        curl(&[&documents, "--json", &json!({ "kind": "sheet", "id": id }).to_string()]);
+    }
+    let window = desktop.sheet("Ana", "window");
+    window.wait_says("All changes saved");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
+    let mut page = Script::run(&folder, &["invoice.mjs", &desktop.service.address()], "");
+    page.ask("open", json!({ "document": "page" }));
+
+    for (at, text, keys, _) in STEPS {
+        window.goes_to(at);
+        if !text.is_empty() {
+            window.types(text);
+        }
+        window.presses(keys);
+        page.ask("press", json!({ "at": at, "text": text, "keys": keys }));
+    }
+    curl(&[&format!("{documents}/api/edits"), "-d", &format!("[{}]", STEPS.map(|step| step.3).join(","))]);
+
+    let api = cells(&documents, "api");
+    let typed: Vec<&str> = api.iter().map(|(typed, _)| typed.as_str()).collect();
+    assert_eq!(typed, ["$30", "=A1*2", "done", "10", "=A2*2", "", "20", "=A3*2", "", "=SUM(A1:B3)", "", ""]);
+    for id in ["window", "page"] {
+        shared::testing::wait::until("the last step has arrived", || cells(&documents, id)[2].0 == "done");
+        assert_eq!(cells(&documents, id), api, "{id}");
+    }
+}

@@ -1,0 +1,121 @@
+//! The right of an open connection. It can end or change while the connection lives.
+//!
+//! # When a link changes
+//!
+//! The service that changes a link tells all others on `docs:control`. Each open connection that came by a
+//! link then asks the cluster again. A message can be lost, so it also asks every [`CHECK_EVERY`].
+//!
+//! # When the cluster does not answer
+//!
+//! The connection keeps its right, and asks again every [`AGAIN`]. This is safe, because the links of a
+//! document lie in the same slot as its log: while nobody can read the links, nobody can log an edit either.
+//! A room that waits too long closes all its clients. A new connection gets in only when the cluster answers.
+//! The end of a token's time needs no cluster.
+
+use std::sync::Arc;
+
+use rustidocs_document::people::Access;
+use shared::names::DocumentId;
+use shared::rt::time::{Duration, now_ms, timeout};
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::watch;
+
+use super::Rights;
+use super::claims::{Claims, Role};
+use super::gate::{Auth, Denied};
+
+/// Time between two checks of a link without news of it.
+const CHECK_EVERY: Duration = Duration::from_secs(10);
+
+/// Time until the next check if the cluster did not answer.
+const AGAIN: Duration = Duration::from_secs(1);
+
+/// Time limit for the answer of the cluster.
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+/// The right of one connection for one document.
+#[derive(Debug)]
+pub struct Authorization {
+    auth: Arc<Auth>,
+    claims: Claims,
+    document: DocumentId,
+    role: watch::Sender<Role>,
+}
+
+impl Authorization {
+    /// Checks the right of a new connection.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Auth::role`].
+    pub async fn begin(
+        auth: Arc<Auth>,
+        claims: Claims,
+        document: DocumentId,
+    ) -> Result<Authorization, Denied> {
+        let role = auth.role(&claims, &document).await?;
+        Ok(Authorization { auth, claims, document, role: watch::Sender::new(role) })
+    }
+
+    /// The document.
+    pub fn document(&self) -> &DocumentId {
+        &self.document
+    }
+
+    /// The rights that the token gives.
+    pub fn claims(&self) -> &Claims {
+        &self.claims
+    }
+
+    /// The current rights.
+    pub fn rights(&self) -> Rights {
+        Rights { write: *self.role.borrow() >= Role::Write }
+    }
+
+    /// The current right, as the client is told.
+    pub fn access(&self) -> Access {
+        self.auth.access(&self.claims, *self.role.borrow())
+    }
+
+    /// Reports each change of the role from now on.
+    pub fn changes(&self) -> watch::Receiver<Role> {
+        self.role.subscribe()
+    }
+
+    /// Keeps the rights up to date until there are none any more. Returns the reason.
+    pub async fn ended(&self) -> Denied {
+        if self.claims.link.is_none() && self.claims.expires.is_none() {
+            return std::future::pending().await;
+        }
+        // From now on no change is missed. Changes since `begin` are found by the first check.
+        let mut changes = self.auth.changes.subscribe();
+        loop {
+            let role = self.auth.role(&self.claims, &self.document);
+            let wait = match timeout(ANSWER_MAX.min(self.time_left()), role).await {
+                Ok(Ok(role)) => {
+                    self.role.send_if_modified(|known| std::mem::replace(known, role) != role);
+                    CHECK_EVERY
+                }
+                Ok(Err(Denied::Away(_))) | Err(_) => AGAIN,
+                Ok(Err(denied)) => return denied,
+            };
+            let _ = timeout(wait.min(self.time_left()), self.news(&mut changes)).await;
+        }
+    }
+
+    /// Waits for a change of the document's links.
+    async fn news(&self, changes: &mut Receiver<Option<DocumentId>>) {
+        loop {
+            match changes.recv().await {
+                Ok(Some(other)) if other != self.document => {}
+                _ => return,
+            }
+        }
+    }
+
+    /// Time until the token ends. It is measured anew each time, because somebody may set the clock.
+    fn time_left(&self) -> Duration {
+        let end_ms = self.claims.expires.map_or(u64::MAX, |expires| expires.saturating_mul(1_000));
+        Duration::from_millis(end_ms.saturating_sub(now_ms()))
+    }
+}

@@ -1,0 +1,147 @@
+//! Counters of the service, and the text of `/metrics`.
+
+use prometheus_client::encoding::text::encode;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::metrics::info::Info;
+use prometheus_client::registry::Registry;
+use shared::rt::time::Duration;
+
+/// Media type of [`Metrics::text`].
+pub const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+/// Upper bounds of the buckets of durations, seconds.
+const BOUNDS: [f64; 13] =
+    [0.00025, 0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.125, 0.25, 1.0, 4.0];
+
+/// Counters and gauges of the whole service.
+#[derive(Debug, Default)]
+pub struct Metrics {
+    /// Documents open now.
+    pub rooms: Gauge,
+    /// WebSocket clients connected now.
+    pub clients: Gauge,
+    /// Edits that are being written to the log now. There are many if the cluster is slow or cannot be
+    /// reached.
+    pub edits_waiting: Gauge,
+    /// Documents closed because the cluster did not answer in time.
+    pub away_total: Counter,
+    /// WebSocket clients ever connected.
+    pub connections_total: Counter,
+    /// Edits received from WebSocket clients.
+    pub edits_received_total: Counter,
+    /// Edits from elsewhere that arrived on a channel and were applied.
+    pub edits_heard_total: Counter,
+    /// Bytes of messages received from WebSocket clients.
+    pub received_bytes_total: Counter,
+    /// Bytes of messages sent to WebSocket clients.
+    pub sent_bytes_total: Counter,
+    /// Clients refused or closed because of the data that they sent.
+    pub refused_total: Counter,
+    /// Clients closed because they read too slowly.
+    pub too_slow_total: Counter,
+    /// Messages on a document's channel, or entries of its log, that were not applied because they are
+    /// malformed or hostile.
+    pub bad_messages_total: Counter,
+    /// Documents rebuilt from their snapshot and log after damage.
+    pub rebuilt_total: Counter,
+    /// Snapshots written.
+    pub snapshots_total: Counter,
+    /// States that were written, each in the place of a log.
+    pub states_total: Counter,
+    /// Snapshots that could not be written.
+    pub snapshot_failures_total: Counter,
+    /// Time that rooms spent encoding snapshots. Edits wait meanwhile.
+    pub snapshot_stall: Durations,
+    /// Time from publishing an edit to its return on the channel.
+    pub seen: Durations,
+    /// Time from publishing an edit to the reply that confirms it as saved.
+    pub saved: Durations,
+}
+
+/// Counts of durations by bucket.
+#[derive(Debug)]
+pub struct Durations(Histogram);
+
+impl Default for Durations {
+    fn default() -> Durations {
+        Durations(Histogram::new(BOUNDS))
+    }
+}
+
+impl Durations {
+    /// Counts one duration.
+    pub fn observe(&self, duration: Duration) {
+        self.0.observe(duration.as_secs_f64());
+    }
+}
+
+impl Metrics {
+    /// Returns the text of `/metrics`. `saved_meaning` is the meaning of *saved* on this cluster, in words.
+    pub fn text(&self, saved_meaning: &str) -> String {
+        let mut registry = Registry::with_prefix("rustidocs");
+        for (name, help, gauge) in [
+            ("rooms", "Documents open now", &self.rooms),
+            ("clients", "WebSocket clients connected now", &self.clients),
+            ("edits_waiting", "Edits on their way into the log now", &self.edits_waiting),
+        ] {
+            registry.register(name, help, gauge.clone());
+        }
+        for (name, help, counter) in [
+            ("away", "Documents closed because the cluster was away", &self.away_total),
+            ("connections", "WebSocket clients ever connected", &self.connections_total),
+            ("edits_received", "Edits received from WebSocket clients", &self.edits_received_total),
+            ("edits_heard", "Edits from elsewhere that were applied", &self.edits_heard_total),
+            ("received_bytes", "Bytes of messages from WebSocket clients", &self.received_bytes_total),
+            ("sent_bytes", "Bytes of messages to WebSocket clients", &self.sent_bytes_total),
+            ("refused", "Clients closed for what they sent", &self.refused_total),
+            ("too_slow", "Clients closed because they read too slowly", &self.too_slow_total),
+            ("bad_messages", "Channel messages and log entries not applied", &self.bad_messages_total),
+            ("rebuilt", "Documents rebuilt after damage", &self.rebuilt_total),
+            ("snapshots", "Snapshots written", &self.snapshots_total),
+            ("states", "States written in the place of a log", &self.states_total),
+            ("snapshot_failures", "Snapshots not written", &self.snapshot_failures_total),
+        ] {
+            registry.register(name, help, counter.clone());
+        }
+        for (name, help, durations) in [
+            ("seen_seconds", "From publishing an edit to hearing it on its channel", &self.seen),
+            ("saved_seconds", "From publishing an edit to knowing it is saved", &self.saved),
+            ("snapshot_stall_seconds", "Edits waiting for a snapshot's encoding", &self.snapshot_stall),
+        ] {
+            registry.register(name, help, durations.0.clone());
+        }
+        let meaning = vec![("meaning", saved_meaning.to_owned())];
+        registry.register("saved", "What saved means on this cluster", Info::new(meaning));
+        let mut text = String::new();
+        // Writing to a string cannot fail.
+        let _ = encode(&mut text, &registry);
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn series_have_the_names_that_dashboards_use() {
+        let metrics = Metrics::default();
+        metrics.seen.observe(Duration::from_micros(700));
+        metrics.snapshots_total.inc();
+        let text = metrics.text("on disk");
+        for line in [
+            "rustidocs_snapshots_total 1",
+            "rustidocs_seen_seconds_bucket{le=\"0.0005\"} 0",
+            "rustidocs_seen_seconds_bucket{le=\"0.001\"} 1",
+            "rustidocs_saved_info{meaning=\"on disk\"} 1",
+        ] {
+            assert!(
+                text.lines().any(|one| one == line),
+                "{line} in
+{text}"
+            );
+        }
+    }
+}

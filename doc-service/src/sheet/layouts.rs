@@ -1,0 +1,88 @@
+//! The layouts that browsers have seen: which row and column stood where.
+//!
+//! A person writes `=SUM(A1:A3)` while a colleague inserts a row above. The page says which layout it showed,
+//! so the formula gets the cells that the person meant, even if it is entered before the page hears of the row.
+
+use std::collections::VecDeque;
+
+use rustidocs_editor::reference::Scope;
+use rustidocs_editor::{Command, Draft, Refusal};
+use rustidocs_sheet::{EditError, Workbook};
+use shared::limits::SHEET_LAYOUTS_MAX;
+
+/// The last layouts of one document, by their ids.
+#[derive(Debug, Default)]
+pub(super) struct Layouts {
+    seen: VecDeque<(u64, Workbook)>,
+    /// `None` if cells may have moved since it was computed.
+    current: Option<u64>,
+}
+
+impl Layouts {
+    /// Records that cells may have moved.
+    pub(super) fn changed(&mut self) {
+        self.current = None;
+    }
+
+    /// Returns the id of the current layout, and keeps that layout.
+    pub(super) fn current(&mut self, workbook: &Workbook) -> u64 {
+        *self.current.get_or_insert_with(|| {
+            let id = workbook.layout_id();
+            self.seen.retain(|(known, _)| *known != id);
+            if self.seen.len() >= SHEET_LAYOUTS_MAX {
+                self.seen.pop_front();
+            }
+            self.seen.push_back((id, workbook.layout()));
+            id
+        })
+    }
+
+    /// Returns a layout, if it is still known.
+    pub(super) fn get(&self, id: u64) -> Option<&Workbook> {
+        self.seen.iter().find(|(known, _)| *known == id).map(|(_, layout)| layout)
+    }
+
+    /// Rewrites the formula of a command that was written in the layout `seen`. Refuses it if nobody knows any
+    /// more which cells its addresses meant.
+    pub(super) fn follow(&mut self, command: &mut Command, seen: u64, now: &Workbook) -> Result<(), Refusal> {
+        if command.operation.formula().is_none() || seen == self.current(now) {
+            return Ok(());
+        }
+        if let Some(seen) = self.get(seen) {
+            command.follow(seen, now);
+            return Ok(());
+        }
+        let home = Scope::new(now, &command.sheet)?.sheet.id();
+        let draft = command.operation.formula().and_then(|text| Draft::new(text, &[], now, home));
+        if draft.is_some_and(|draft| draft.has_addresses()) { Err(EditError::Moved.into()) } else { Ok(()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_editor::Operation;
+    use rustidocs_sheet::{Axis, Position, SheetDocument};
+
+    use super::*;
+
+    #[test]
+    fn a_formula_follows_its_cells_or_is_refused_when_its_layout_is_forgotten() {
+        let mut document = SheetDocument::new(7).unwrap();
+        document.type_into("s0", Position::default(), "1").unwrap();
+        let mut layouts = Layouts::default();
+        let seen = layouts.current(document.workbook());
+        for rows in 1..=SHEET_LAYOUTS_MAX {
+            document.insert_dimension("s0", Axis::Row, 0, 1).unwrap();
+            layouts.changed();
+            let mut followed = |text: &str| {
+                let mut command =
+                    Operation::Type { at: Position::default().into(), text: text.into() }.on("s0");
+                layouts.follow(&mut command, seen, document.workbook())?;
+                Ok(command.operation.formula().unwrap().clone())
+            };
+            let moved = Refusal::Edit(EditError::Moved);
+            let due = if rows < SHEET_LAYOUTS_MAX { Ok(format!("=A{}", rows + 1)) } else { Err(moved) };
+            assert_eq!((followed("=A1"), followed("=1+2")), (due, Ok("=1+2".into())));
+        }
+    }
+}

@@ -1,0 +1,175 @@
+// Generated from the Rust types by `doc-service/src/sheet/typescript_test.rs`. Do not edit.
+
+export type Align = "left" | "center" | "right";
+
+export type Axis = "rows" | "cols";
+
+export type AxisSizes = { count: number, usual: number, runs: Array<[number, number, number]>, };
+
+export type Border = { k: BorderLine, c?: string, };
+
+export type BorderLine = "thin" | "medium" | "thick" | "dashed" | "dotted" | "double";
+
+export type Borders = { t?: Border, r?: Border, b?: Border, l?: Border, };
+
+export type CellNote = { at: [number, number], text: string, };
+
+export type CellRef = [Index, Index] | string;
+
+export type CellValue = null | boolean | number | string;
+
+export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter";
+
+export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
+
+export type Columns = { col: number, names: Array<string>, header: boolean, };
+
+export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: string, }
+  | { "do": "set_values", range: RangeRef, values: Array<Array<CellValue>>, raw: boolean, }
+  | { "do": "append_rows", values: Array<Array<CellValue>>, raw: boolean, }
+  | { "do": "clear", range: RangeRef, }
+  | { "do": "bold", range: RangeRef, }
+  | { "do": "italic", range: RangeRef, }
+  | { "do": "underline", range: RangeRef, }
+  | { "do": "strike", range: RangeRef, }
+  | { "do": "format", range: RangeRef, change: StyleChange, }
+  | { "do": "merge", range: RangeRef, }
+  | { "do": "unmerge", range: RangeRef, }
+  | { "do": "add_rule", range: RangeRef, test: Test, values: Array<string>, style: Style, }
+  | { "do": "remove_rule", rule: string, }
+  | { "do": "fill", range: RangeRef, axis: Axis, }
+  | { "do": "insert", range: RangeRef, axis: Axis, }
+  | { "do": "delete", range: RangeRef, axis: Axis, }
+  | { "do": "hide", range: RangeRef, axis: Axis, }
+  | { "do": "show", range: RangeRef, axis: Axis, }
+  | { "do": "resize", range: RangeRef, axis: Axis, pixels: number, }
+  | { "do": "note", at: CellRef, text: string, }
+  | { "do": "delete_notes", range: RangeRef, }
+  | { "do": "choices", range: RangeRef, source: string, strict: boolean, }
+  | { "do": "name_cells", range: RangeRef, name: string, }
+  | { "do": "define_name", name: string, formula: string, }
+  | { "do": "replace", with: string, at?: CellRef, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
+  | { "do": "add_sheet" }
+  | { "do": "rename_sheet", name: string, }
+  | { "do": "delete_sheet" }
+  | { "do": "insert_chart", range: RangeRef, }
+  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], }
+  | { "do": "delete_chart", chart: string, }
+  | { "do": "undo" }
+  | { "do": "redo" }
+  | { "do": "copy", range: RangeRef, cut: boolean, print: boolean, }
+  | { "do": "paste", range: RangeRef, text: string, html?: string, }
+  | { "do": "table" } & TableOperation);
+
+export type Condition = { "values": Array<string> }
+  | { "except": Array<string> }
+  | { "contains": string }
+  | { "greater": number }
+  | { "less": number }
+  | { "between": [number, number] } | "empty" | "filled";
+
+export type Content = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ShownValidation, };
+
+export type DataLayout = { header_row: boolean, header_col: boolean, series_in_rows: boolean, };
+
+export type FilterChoices = { col: number, values: Array<[string, string, boolean]>, more: boolean, condition: Condition | null, own: boolean, };
+
+export type FollowedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
+
+export type Forms = { n: number, text: string, html: string, };
+
+export type Index = string | number;
+
+export type KeptFilter = { sheet: string, header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
+
+export type NumberChoice = { choice: Choice, code?: string, example: string, };
+
+export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
+
+export type Progress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
+
+export type RangeRef = [CellRef, CellRef] | string;
+
+export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, };
+
+export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
+
+export type ShownFilter = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
+
+export type ShownName = { name: string, formula: string, };
+
+export type ShownNotice = { n: number, code: string, words: string, };
+
+export type ShownPerson = { name: string, color: string, range?: [[number, number], [number, number]], };
+
+export type ShownRule = { id: string, range: [number, number, number, number], test: Test, values: Array<string>, fill?: string, };
+
+export type ShownValidation = { words: Array<[string, string]>, strict: boolean, source: string, };
+
+export type Sides = "all" | "outer" | "inner" | "top" | "right" | "bottom" | "left";
+
+export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
+
+export type SortBy = { col: Index, down: boolean, };
+
+export type StoredFilter = { header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
+
+export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, l?: Borders, };
+
+export type StyleChange = { "color": string | null }
+  | { "fill": string | null }
+  | { "align": Align | null }
+  | { "vertical": VerticalAlign | null }
+  | { "wrap": boolean }
+  | { "number": string | null }
+  | { "borders": [Sides, Border | null] } | "clear";
+
+export type Summary = { sum: string, average: string, count: number, };
+
+export type Tab = { id: string, name: string, };
+
+export type TableOperation = { "what": "sort", range: RangeRef, by: Array<SortBy>, header?: boolean, }
+  | { "what": "filter", range: RangeRef, }
+  | { "what": "condition", col: Index, condition: TypedCondition | null, everybody: boolean, }
+  | { "what": "again" }
+  | { "what": "show_all" }
+  | { "what": "restore" } & StoredFilter
+  | { "what": "continue", from: RangeRef, into?: RangeRef, copies: boolean, }
+  | { "what": "insert_after", range: RangeRef, axis: Axis, }
+  | { "what": "move", range: RangeRef, axis: Axis, to?: Index, back?: boolean, }
+  | { "what": "freeze", axis: Axis, count: number, }
+  | { "what": "outline", range: RangeRef, axis: Axis, change: OutlineChange, }
+  | { "what": "fit", widths: Array<[Index, number]>, };
+
+export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
+  | { "what": "choices", sheet: string, col: Index, }
+  | { "what": "longest", sheet: string, col: Index, last?: Index, };
+
+export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate";
+
+export type Tools = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, };
+
+export type TypedCondition = { "values": Array<string> }
+  | { "except": Array<string> }
+  | { "contains": string }
+  | { "greater": string }
+  | { "less": string }
+  | { "between": [string, string] } | "empty" | "filled";
+
+export type VerticalAlign = "top" | "middle" | "bottom";
+
+export type View = { sheet: string, row: number, col: number, rows: Array<string>, cols: Array<string>, cells: Array<ShownCell>, merges?: Array<[number, number, number, number]>, };
+
+export type ViewRequest = { "do": "person", name: string, color: string | null, locale: string | null, year: number | null, dark: boolean, }
+  | { "do": "look", sheet: string, rows: [number, number], cols: [number, number], }
+  | { "do": "select", sheet: string, range: RangeRef, }
+  | { "do": "jump", way: Way, extend: boolean, }
+  | { "do": "find", back: boolean, here: boolean, text: string, match_case: boolean, whole_cell: boolean, formulas: boolean, all_sheets: boolean, }
+  | { "do": "go", name: string, }
+  | { "do": "draft", sheet: string, text: string, marks: [number, number, number], }
+  | { "do": "table" } & TableQuery
+  | { "do": "sync", mark: number, };
+
+export type ViewUpdate = { sheets?: Array<Tab>, view?: View, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: Content, tools?: Tools, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownPerson>, color?: string, notes?: Array<ShownNotice>, copied?: Forms, synced?: number, layout_id?: number, draft?: FollowedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<KeptFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
+
+export type Way = "up" | "down" | "left" | "right";

@@ -1,0 +1,357 @@
+//! Computes the values of a workbook on another thread. The caller never waits. Changes that arrive during a
+//! calculation are merged: a new workbook replaces all earlier changes, and of several edits of a cell only
+//! the last one counts. So the queue is never longer than the workbook.
+//!
+//! Without formulas, nothing is kept here, and edits are not even handed over.
+//!
+//! The engine may end at any time, because a formula can ask for too much (see [`process`](super::process)).
+//! Then every formula shows [`LIMIT_ERROR`]. The next change starts a new engine, which gets the whole
+//! workbook.
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
+use rustidocs_sheet::{Cell, Change, SheetId, Workbook};
+
+use super::STACK_BYTES;
+use super::evaluator::{Batch, Computed, Evaluator, Outcome};
+use super::input::{CellInput, Input, WorkbookInput};
+use super::process::{EngineProcess, ProcessHandle, Program};
+use super::value::{LIMIT_ERROR, Value, Values};
+
+/// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
+/// which takes the caller less time.
+const EDITED_CELLS_MAX: usize = 2_000;
+
+/// An evaluator. Dropping it stops its calculation.
+pub struct EvaluatorClient {
+    shared: Arc<Shared>,
+    /// Number of workbooks and edits that the evaluator got so far.
+    handed: u64,
+}
+
+struct Shared {
+    inbox: Mutex<Inbox>,
+    arrived: Condvar,
+    latest: Mutex<Latest>,
+    computed: Condvar,
+    process: ProcessHandle,
+}
+
+#[derive(Default)]
+struct Latest {
+    values: Arc<Values>,
+    /// Number of workbooks and edits that these values include.
+    generation: u64,
+}
+
+#[derive(Default)]
+struct Inbox {
+    /// A workbook that replaces everything before. The copy shares its cells with the caller's.
+    load: Option<Workbook>,
+    /// Edits by sheet, row and column.
+    edits: BTreeMap<(SheetId, usize, usize), Input>,
+    generation: u64,
+    /// True if the last workbook had no formulas. Then the worker has not kept it.
+    is_forgotten: bool,
+    ends: bool,
+}
+
+impl EvaluatorClient {
+    /// Starts an evaluator. It calls `on_values` on its own thread whenever there are new values, so
+    /// `on_values` should only wake another thread.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot start the thread.
+    pub fn spawn(on_values: impl Fn() + Send + 'static) -> std::io::Result<EvaluatorClient> {
+        EvaluatorClient::spawn_with(Program::own(), on_values)
+    }
+
+    /// Starts an evaluator whose engine runs as a process of `program`. If `program` is `None`, the engine
+    /// runs on the evaluator's own thread without limits.
+    ///
+    /// # Errors
+    ///
+    /// The system cannot start the thread.
+    pub fn spawn_with(
+        program: Option<Program>,
+        on_values: impl Fn() + Send + 'static,
+    ) -> std::io::Result<EvaluatorClient> {
+        let shared = Arc::new(Shared {
+            inbox: Mutex::default(),
+            arrived: Condvar::new(),
+            latest: Mutex::default(),
+            computed: Condvar::new(),
+            process: ProcessHandle::default(),
+        });
+        let worker = Worker {
+            shared: shared.clone(),
+            program,
+            engine: None,
+            workbook: Arc::default(),
+            formulas: 0,
+            has_new_formulas: false,
+        };
+        let thread = std::thread::Builder::new().name("calculator".to_owned()).stack_size(STACK_BYTES);
+        thread.spawn(move || worker.run(&on_values))?;
+        Ok(EvaluatorClient { shared, handed: 0 })
+    }
+
+    /// Gives the evaluator a whole workbook.
+    pub fn load(&mut self, workbook: &Workbook) {
+        let workbook = workbook.clone();
+        self.handed += 1;
+        let mut inbox = self.shared.inbox.lock();
+        inbox.edits.clear();
+        let before = inbox.load.replace(workbook);
+        inbox.is_forgotten = false;
+        inbox.generation = self.handed;
+        drop(inbox);
+        self.shared.arrived.notify_one();
+        drop(before);
+    }
+
+    /// Gives the evaluator the changes of a transaction: single cells, or the whole workbook if cells moved.
+    pub fn follow(&mut self, workbook: &Workbook, changes: &[Change]) {
+        let cells = |change: &Change| if let Change::Cells(_, keys) = change { keys.len() } else { 0 };
+        let is_long = changes.iter().map(cells).sum::<usize>() > EDITED_CELLS_MAX;
+        if is_long || changes.iter().any(Change::moves_cells) {
+            return self.load(workbook);
+        }
+        let mut edits = Vec::new();
+        for change in changes {
+            if let Change::Cells(id, keys) = change
+                && let Some(sheet) = workbook.sheet(id)
+            {
+                let cells = keys.iter().filter_map(|key| CellInput::of(workbook, sheet, *key));
+                edits.extend(cells.map(|cell| ((id.clone(), cell.row, cell.col), cell.input)));
+            }
+        }
+        if edits.is_empty() {
+            return;
+        }
+        let mut inbox = self.shared.inbox.lock();
+        if inbox.is_forgotten {
+            drop(inbox);
+            if edits.iter().any(|(_, input)| input.is_formula()) {
+                self.load(workbook);
+            }
+            return;
+        }
+        inbox.edits.extend(edits);
+        self.handed += 1;
+        inbox.generation = self.handed;
+        drop(inbox);
+        self.shared.arrived.notify_one();
+    }
+
+    /// Returns the latest values. They may not include the latest edits.
+    pub fn values(&self) -> Arc<Values> {
+        self.shared.latest.lock().values.clone()
+    }
+
+    /// Returns the number of the latest change that the evaluator got.
+    pub fn generation(&self) -> u64 {
+        self.handed
+    }
+
+    /// Returns true if the latest values include the change with this [number](EvaluatorClient::generation).
+    pub fn has_computed(&self, generation: u64) -> bool {
+        self.shared.latest.lock().generation >= generation
+    }
+
+    /// Waits until all changes are computed, up to the given time. Returns `None` if it takes longer.
+    pub fn wait(&self, at_most: Duration) -> Option<Arc<Values>> {
+        let mut latest = self.shared.latest.lock();
+        let is_old = |latest: &mut Latest| latest.generation < self.handed;
+        let waited = self.shared.computed.wait_while_for(&mut latest, is_old, at_most);
+        (!waited.timed_out()).then(|| latest.values.clone())
+    }
+}
+
+impl Drop for EvaluatorClient {
+    fn drop(&mut self) {
+        self.shared.inbox.lock().ends = true;
+        self.shared.arrived.notify_one();
+        self.shared.process.end();
+    }
+}
+
+struct Worker {
+    shared: Arc<Shared>,
+    program: Option<Program>,
+    /// `None` before the first formula, and after the engine has ended.
+    engine: Option<Running>,
+    /// The engine's current workbook. A new engine gets all of it.
+    workbook: Arc<WorkbookInput>,
+    /// Number of formulas in it.
+    formulas: usize,
+    /// True if the engine got formulas after its workbook.
+    has_new_formulas: bool,
+}
+
+/// The engine has ended, or cannot be started.
+struct Ended;
+
+/// The running engine: on this thread, or in another process.
+enum Running {
+    Here(Box<Evaluator>),
+    Elsewhere(EngineProcess),
+}
+
+impl Worker {
+    fn run(mut self, on_values: &impl Fn()) {
+        loop {
+            let mut inbox = self.shared.inbox.lock();
+            let idle = |inbox: &mut Inbox| inbox.load.is_none() && inbox.edits.is_empty() && !inbox.ends;
+            self.shared.arrived.wait_while(&mut inbox, idle);
+            if inbox.ends {
+                return;
+            }
+            let (load, edits) = (inbox.load.take(), std::mem::take(&mut inbox.edits));
+            let generation = inbox.generation;
+            drop(inbox);
+            let values = self.compute(load, edits);
+            let is_new = values.is_some();
+            let mut latest = self.shared.latest.lock();
+            latest.generation = generation;
+            let before = values.map(|mut values| {
+                values.generation = generation;
+                std::mem::replace(&mut latest.values, Arc::new(values))
+            });
+            drop(latest);
+            drop(before);
+            self.shared.computed.notify_all();
+            if is_new {
+                on_values();
+            }
+        }
+    }
+
+    /// Forgets a workbook without formulas. Returns false if there are edits of it already.
+    fn forget(&mut self) -> bool {
+        let mut inbox = self.shared.inbox.lock();
+        let is_forgotten = inbox.load.is_none() && inbox.edits.is_empty();
+        inbox.is_forgotten |= is_forgotten;
+        drop(inbox);
+        if is_forgotten {
+            (self.workbook, self.formulas, self.engine) = (Arc::default(), 0, None);
+        }
+        is_forgotten
+    }
+
+    /// Returns the new values, or `None` if they are still the same.
+    fn compute(
+        &mut self,
+        load: Option<Workbook>,
+        edits: BTreeMap<(SheetId, usize, usize), Input>,
+    ) -> Option<Values> {
+        let is_new = load.is_some();
+        if let Some(workbook) = load {
+            if edits.is_empty() && !has_formulas(&workbook) && self.forget() {
+                return Some(Values::default());
+            }
+            self.workbook = Arc::new(WorkbookInput::of(&workbook));
+            self.formulas = self.workbook.formulas().count();
+        }
+        let workbook = Arc::make_mut(&mut self.workbook);
+        let (mut changed, mut removed) = (Vec::new(), Vec::new());
+        for ((id, row, col), input) in edits {
+            let mut sheets = workbook.sheets.iter_mut().enumerate();
+            let Some((place, sheet)) = sheets.find(|(_, sheet)| sheet.id == id) else { continue };
+            let position = (row as u32, col as u32);
+            let before = match &input {
+                Input::Nothing => sheet.cells.remove(&position),
+                input => sheet.cells.insert(position, input.clone()),
+            };
+            self.formulas += usize::from(input.is_formula());
+            if before.is_some_and(|before| before.is_formula()) {
+                self.formulas -= 1;
+                removed.extend(sheet.key_at(row, col).map(|key| (id, key)));
+            }
+            changed.push((place, CellInput { row, col, input }));
+        }
+        if self.formulas == 0 {
+            self.engine = None;
+            self.forget();
+            return Some(Values::default());
+        }
+        let batch = if is_new || self.engine.is_none() {
+            Batch { load: Some(self.workbook.clone()), edits: Vec::new() }
+        } else {
+            Batch { load: None, edits: changed }
+        };
+        match self.ask_like_others(batch) {
+            Ok(Outcome { values, is_partial: false }) => Some(self.by_cell(Values::default(), values)),
+            Ok(Outcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
+            Ok(Outcome { values, .. }) => {
+                let mut kept = Values::clone(&self.shared.latest.lock().values);
+                for (sheet, key) in removed {
+                    kept.sheets.entry(sheet).or_default().remove(&key);
+                }
+                Some(self.by_cell(kept, values))
+            }
+            Err(Ended) => {
+                self.engine = None;
+                let error =
+                    |(sheet, row, col)| Computed { sheet, row, col, value: Value::Error(LIMIT_ERROR.into()) };
+                Some(self.by_cell(Values::default(), self.workbook.formulas().map(error)))
+            }
+        }
+    }
+
+    /// Of two arrays that need the same cell, the engine shows the one that it got first. All people must see
+    /// the same, so it then gets the workbook anew.
+    fn ask_like_others(&mut self, batch: Batch) -> Result<Outcome, Ended> {
+        self.has_new_formulas &= batch.load.is_none();
+        self.has_new_formulas |= batch.edits.iter().any(|(_, cell)| cell.input.is_formula());
+        let outcome = self.ask(batch)?;
+        let is_blocked = |one: &Computed| matches!(&one.value, Value::Error(error) if error == "#SPILL!");
+        if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
+            return self.ask_like_others(Batch { load: Some(self.workbook.clone()), edits: Vec::new() });
+        }
+        Ok(outcome)
+    }
+
+    /// Asks the engine for values.
+    fn ask(&mut self, batch: Batch) -> Result<Outcome, Ended> {
+        if self.engine.is_none() {
+            self.engine = Some(match &self.program {
+                None => Running::Here(Box::default()),
+                Some(program) => match EngineProcess::start(program, &self.shared.process) {
+                    Ok(process) => Running::Elsewhere(process),
+                    Err(error) => {
+                        tracing::error!(%error, program = %program.path.display(), "no calculator");
+                        return Err(Ended);
+                    }
+                },
+            });
+        }
+        match self.engine.as_mut().ok_or(Ended)? {
+            Running::Here(evaluator) => {
+                let computed = catch_unwind(AssertUnwindSafe(|| evaluator.compute(batch)));
+                computed.map_err(|_| Ended)?.map_err(|_| Ended)
+            }
+            Running::Elsewhere(process) => process.compute(&batch).map_err(|_| Ended),
+        }
+    }
+
+    fn by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = Computed>) -> Values {
+        for Computed { sheet, row, col, value } in computed {
+            let Some(sheet) = self.workbook.sheets.get(sheet) else { continue };
+            if let Some(key) = sheet.key_at(row, col) {
+                values.sheets.entry(sheet.id.clone()).or_default().insert(key, value);
+            }
+        }
+        values
+    }
+}
+
+fn has_formulas(workbook: &Workbook) -> bool {
+    let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
+    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_)))
+}

@@ -1,0 +1,334 @@
+//! The size of one command. It is checked before anything is made.
+
+use rustidocs_calc::Values;
+use rustidocs_sheet::{
+    Action, Axis, Cell, CellRange, Condition, EditError, OwnFilters, Position, Sheet, StyleChange,
+};
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, FILTER_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX,
+    SHEET_ACTION_LINES_MAX, SHEET_CELLS_MAX, SHEET_MESSAGE_BYTES_MAX, SHEET_SIZE_RUNS_MAX, STYLE_BYTES_MAX,
+    VIEWER_FILTERED_ROWS_MAX,
+};
+
+use crate::outcome::Refusal;
+
+/// Most cells that a browser copies at once. The service keeps them until the next copy, for each browser.
+const COPIED_CELLS_MAX: usize = 20_000;
+
+/// Most bytes of text that an action may make before its exact length is checked.
+const MADE_BYTES_MAX: usize = 4 * LONG_MESSAGE_BYTES_MAX;
+
+/// Most bytes of the conditions in all filters of one person. The service keeps them for each browser.
+const OWN_FILTER_BYTES_MAX: usize = 4 * FILTER_BYTES_MAX;
+
+/// The limits of a user's commands. A command beyond them is refused with [`EditError::TooLarge`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bounds {
+    /// The user has the process alone, as in a window. Only the limits of a workbook hold.
+    Alone,
+    /// Others wait while the command runs, and share the memory, as in the service.
+    Shared,
+}
+
+impl Bounds {
+    /// Most cells that one command may change.
+    pub fn cells_max(self) -> usize {
+        match self {
+            Bounds::Alone => SHEET_CELLS_MAX,
+            Bounds::Shared => SHEET_ACTION_CELLS_MAX,
+        }
+    }
+
+    pub(crate) fn check(self, sheet: &Sheet, action: &Action) -> Result<(), Refusal> {
+        self.if_shared(|| match action {
+            Action::Toggle(selection, _) => check_styled(selection.range()),
+            Action::Format(range, change) => check_style(change).and(check_styled(*range)),
+            Action::Merge(range) => check_styled(*range),
+            Action::Fill(range, _) => {
+                let (row, col) = sheet.used();
+                self.check_cells(filled(*range, Position { row, col }).cells())
+            }
+            Action::Insert(lines)
+            | Action::Delete(lines)
+            | Action::Hide(lines)
+            | Action::Show(lines)
+            | Action::Resize(lines, _)
+            | Action::Move(lines, _) => check(lines.count <= SHEET_ACTION_LINES_MAX),
+            Action::Replace(replacement) => check_replacement(&replacement.query.text, &replacement.with),
+            Action::Autofill(from, into, _) => check_copies(sheet, *from, *into),
+            _ => Ok(()),
+        })
+    }
+
+    pub(crate) fn check_cells(self, cells: usize) -> Result<(), Refusal> {
+        self.if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
+    }
+
+    pub(crate) fn check_copy(self, sheet: &Sheet, values: &Values, range: CellRange) -> Result<(), Refusal> {
+        self.if_shared(|| check_copy(sheet, values, range, values.used(sheet)))
+    }
+
+    pub(crate) fn check_paste(self, into: CellRange, text: &str, html: Option<&str>) -> Result<(), Refusal> {
+        self.if_shared(|| check_paste(into, text, html))
+    }
+
+    pub(crate) fn check_filters(self, sheet: &Sheet, own: &OwnFilters) -> Result<(), Refusal> {
+        self.if_shared(|| check_filters(sheet, own))
+    }
+
+    fn if_shared(self, check: impl FnOnce() -> Result<(), Refusal>) -> Result<(), Refusal> {
+        if self == Bounds::Shared { check() } else { Ok(()) }
+    }
+}
+
+fn check(fits: bool) -> Result<(), Refusal> {
+    if fits { Ok(()) } else { Err(EditError::TooLarge.into()) }
+}
+
+/// Refuses to style too many single cells. Whole rows and columns have one style.
+fn check_styled(range: CellRange) -> Result<(), Refusal> {
+    check(match (range.rows() == Axis::Row.lines(), range.cols() == Axis::Col.lines()) {
+        (true, true) => true,
+        (true, false) => range.cols() <= SHEET_ACTION_CELLS_MAX,
+        (false, true) => range.rows() <= SHEET_ACTION_CELLS_MAX,
+        (false, false) => range.cells() <= SHEET_ACTION_CELLS_MAX,
+    })
+}
+
+/// Refuses filters for which a browser or the service has no room.
+fn check_filters(sheet: &Sheet, own: &OwnFilters) -> Result<(), Refusal> {
+    let rows: usize = own.values().map(|own| own.hidden.len()).sum();
+    let hidden = own.get(sheet.id()).map(|own| own.hidden.iter()).into_iter().flatten();
+    let mut places: Vec<usize> = hidden.filter_map(|row| sheet.rows().position(*row)).collect();
+    places.sort_unstable();
+    let runs = places.chunk_by(|one, other| one + 1 == *other).count();
+    let bytes = |condition: &Condition| match condition {
+        Condition::Values(texts) | Condition::Except(texts) => {
+            texts.iter().map(|text| text.len() + size_of::<String>()).sum::<usize>()
+        }
+        Condition::Contains(text) => text.len(),
+        _ => 0,
+    };
+    let bytes: usize = own.values().flat_map(|own| own.filter.conditions.values()).map(bytes).sum();
+    check(rows <= VIEWER_FILTERED_ROWS_MAX && runs <= SHEET_SIZE_RUNS_MAX && bytes <= OWN_FILTER_BYTES_MAX)
+}
+
+/// Refuses to copy too many cells, or more text than a browser may paste. Number formats count too: a short
+/// number may have a long one.
+fn check_copy(sheet: &Sheet, values: &Values, range: CellRange, used: Position) -> Result<(), Refusal> {
+    let range = filled(range, used);
+    if range.cells() > COPIED_CELLS_MAX {
+        return Err(Refusal::Edit(EditError::TooLarge));
+    }
+    let mut bytes = 0;
+    for at in range.positions() {
+        let Some(key) = sheet.key_at(at.row, at.col) else { continue };
+        if let Some(Cell::Formula(text)) = sheet.cell(key) {
+            bytes += text.len();
+        }
+        bytes += bytes_in_html(&values.shown(sheet, key));
+        bytes += sheet.number_format(key).map_or(0, bytes_in_html);
+        if bytes > SHEET_MESSAGE_BYTES_MAX {
+            return Err(Refusal::Edit(EditError::TooLarge));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a paste that fills too many cells. Selected cells are filled with copies. Of whole rows and
+/// columns, only as much is filled as the clipboard has.
+fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), Refusal> {
+    let Table { rows, cols, cells } = Table::of(text).with(html.unwrap_or_default());
+    let (down, across) = (into.last_row + 1 == Axis::Row.lines(), into.last_col + 1 == Axis::Col.lines());
+    let filled = match (down, across) {
+        (false, false) => into.cells(),
+        (true, false) => rows.saturating_mul(into.cols()),
+        (false, true) => cols.saturating_mul(into.rows()),
+        (true, true) => cells,
+    };
+    check(filled.max(cells) <= SHEET_ACTION_CELLS_MAX)
+}
+
+/// Refuses to continue too many cells, or too much text.
+fn check_copies(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), Refusal> {
+    let (row, col) = sheet.used();
+    let [from, into] = [from, into].map(|range| filled(range, Position { row, col }));
+    if from.cells().max(into.cells()) > SHEET_ACTION_CELLS_MAX {
+        return Err(Refusal::Edit(EditError::TooLarge));
+    }
+    let length = |at: Position| match sheet.cell_at(at.row, at.col) {
+        Some(Cell::Text(text) | Cell::Formula(text)) => text.len(),
+        _ => 0,
+    };
+    let bytes: usize = from.positions().map(length).sum();
+    let copies = into.cells() / from.cells().max(1) + 1;
+    check(bytes.saturating_mul(copies) <= MADE_BYTES_MAX)
+}
+
+/// Refuses to replace a text with one that is so long that a cell with many of them would fill the memory.
+fn check_replacement(text: &str, with: &str) -> Result<(), Refusal> {
+    let bytes = (CELL_TEXT_BYTES_MAX / text.len().max(1)).saturating_mul(with.len());
+    check(bytes <= MADE_BYTES_MAX)
+}
+
+/// Refuses a style that no cell can have, before many cells get it.
+fn check_style(change: &StyleChange) -> Result<(), Refusal> {
+    let text = match change {
+        StyleChange::Color(text) | StyleChange::Fill(text) | StyleChange::Number(text) => text.as_ref(),
+        StyleChange::Borders(_, line) => line.as_ref().and_then(|line| line.color.as_ref()),
+        _ => None,
+    };
+    let fits = text.is_none_or(|text| text.len() <= STYLE_BYTES_MAX);
+    check(fits)
+}
+
+/// Size of a table on the clipboard. It may be a little too large, but not too small.
+struct Table {
+    rows: usize,
+    cols: usize,
+    cells: usize,
+}
+
+impl Table {
+    /// Counts the fields of a text with tabs. A quoted field may contain tabs and line ends.
+    fn of(text: &str) -> Table {
+        let mut rest = text.strip_suffix('\n').unwrap_or(text);
+        let (mut table, mut col) = (Table { rows: 1, cols: 1, cells: 1 }, 1);
+        loop {
+            let mut after = after_field(rest).chars();
+            match after.next() {
+                Some('\t') => col += 1,
+                Some(_) => (table.rows, col) = (table.rows + 1, 1),
+                None => return table,
+            }
+            (table.cols, table.cells) = (table.cols.max(col), table.cells + 1);
+            rest = after.as_str();
+        }
+    }
+
+    /// Counts the tags of HTML too, because its tables are pasted if it has some.
+    fn with(self, html: &str) -> Table {
+        let count =
+            |name: &[u8]| html.as_bytes().windows(3).filter(|tag| tag.eq_ignore_ascii_case(name)).count();
+        let (rows, cells) = (count(b"<tr"), count(b"<td") + count(b"<th"));
+        let cols = cells.div_ceil(rows.max(1));
+        Table { rows: self.rows.max(rows), cols: self.cols.max(cols), cells: self.cells.max(cells) }
+    }
+}
+
+/// Returns what follows the first field of a text: nothing, or a tab or a line end and the rest.
+fn after_field(text: &str) -> &str {
+    let after_quotes = |inside: &str| {
+        let mut from = 0;
+        loop {
+            let end = from + inside[from..].find('"')?;
+            let after = &inside[end + 1..];
+            let after_line =
+                after.strip_prefix('\r').filter(|after| after.starts_with('\n')).unwrap_or(after);
+            if after_line.is_empty() || after_line.starts_with(['\t', '\n']) {
+                return Some(after_line.len());
+            }
+            if !after.starts_with('"') {
+                // The quotes belong to the text.
+                return None;
+            }
+            from = end + 2;
+        }
+    };
+    let left = text.strip_prefix('"').and_then(after_quotes);
+    let at = left.map_or_else(|| text.find(['\t', '\n']).unwrap_or(text.len()), |left| text.len() - left);
+    &text[at..]
+}
+
+/// Returns the part of a range that has content. Whole rows and columns end at the last cell with content.
+pub fn filled(range: CellRange, used: Position) -> CellRange {
+    let last = |first: usize, last: usize, axis: Axis, used: usize| {
+        if last + 1 == axis.lines() { used.max(first + 1) - 1 } else { last }
+    };
+    CellRange {
+        last_row: last(range.first_row, range.last_row, Axis::Row, used.row),
+        last_col: last(range.first_col, range.last_col, Axis::Col, used.col),
+        ..range
+    }
+}
+
+/// Returns the greatest length that a text can have in HTML, where some signs have names such as `&quot;`.
+fn bytes_in_html(text: &str) -> usize {
+    let length = |byte| if matches!(byte, b'&' | b'<' | b'>' | b'"' | b'\n') { "&quot;".len() } else { 1 };
+    text.bytes().map(length).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::SheetDocument;
+    use rustidocs_sheet::action::{DimensionRange, FontStyle};
+
+    use super::*;
+
+    fn range(one: &str, other: &str) -> CellRange {
+        CellRange::between(Position::named(one).unwrap(), Position::named(other).unwrap())
+    }
+
+    #[test]
+    fn an_action_has_a_bound_for_its_rows_and_its_single_cells() {
+        let document = SheetDocument::new(7).unwrap();
+        let fits = |action| Bounds::Shared.check(&document.workbook().sheets()[0], &action).is_ok();
+        let insert = |count| Action::Insert(DimensionRange { axis: Axis::Row, at: 0, count });
+        assert!(fits(insert(10_000)) && !fits(insert(10_001)));
+        let bold = |last| Action::Toggle(range("A1", last).into(), FontStyle::Bold);
+        assert!(fits(bold("A100000")) && !fits(bold("B100000")));
+        assert!(fits(bold("B1048576")) && fits(bold("XFD1048576")), "whole columns have one style");
+        let fill = |last| Action::Fill(range("A1", last), Axis::Row);
+        assert!(fits(fill("J10000")) && !fits(fill("K10000")));
+    }
+
+    #[test]
+    fn a_copy_has_a_bound_for_its_cells_and_for_what_they_show() {
+        let mut document = SheetDocument::new(7).unwrap();
+        document.paste_text("s0", range("A1", "A1"), &"1\n".repeat(COPIED_CELLS_MAX + 1)).unwrap();
+        let copies = |document: &SheetDocument, range| {
+            let (sheet, values) = (document.workbook().sheet("s0").unwrap(), Values::default());
+            check_copy(sheet, &values, range, values.used(sheet)).is_ok()
+        };
+        assert!(copies(&document, range("A1", "A20000")));
+        assert!(!copies(&document, range("A1", "A20001")));
+        assert!(!copies(&document, range("A1", "A1048576")), "a whole column");
+        let long = format!("\"{}\"0", "x".repeat(900));
+        document
+            .restyle("s0", range("A1", "A10000"), |style| style.number_format = Some(long.clone()))
+            .unwrap();
+        assert!(copies(&document, range("A1", "A1000")));
+        assert!(!copies(&document, range("A1", "A10000")), "18 MB");
+    }
+
+    #[test]
+    fn no_action_makes_more_text_than_there_is_room_for() {
+        let mut document = SheetDocument::new(7).unwrap();
+        let first = Position::default();
+        document.type_into("s0", first, &"x".repeat(100_000)).unwrap();
+        let sheet = document.workbook().sheet("s0").unwrap();
+        assert!(check_copies(sheet, CellRange::cell(first), range("A1", "A99")).is_ok());
+        assert!(check_copies(sheet, CellRange::cell(first), range("A1", "A9999")).is_err(), "1 GB");
+        assert!(check_copies(sheet, range("A1", "Z9999"), range("A1", "A2")).is_err());
+        assert!(check_replacement("a", &"b".repeat(1_000)).is_ok());
+        assert!(check_replacement("a", &"b".repeat(10_000)).is_err());
+        let fill = |length: usize| check_style(&StyleChange::Fill(Some("#".repeat(length))));
+        assert!(fill(7).is_ok() && fill(1_000_000).is_err());
+    }
+
+    #[test]
+    fn a_paste_has_a_bound_for_the_cells_that_it_fills() {
+        let fits = |into, text: &str| check_paste(into, text, None).is_ok();
+        let lines = "1\t2\r\n".repeat(40_000);
+        assert!(fits(range("A1", "A1"), &lines) && fits(range("A1", "B1048576"), &lines));
+        assert!(!fits(range("A1", "D1048576"), &lines), "two copies side by side");
+        assert!(!fits(range("A1", "A1"), &lines.repeat(2)));
+        assert!(fits(range("A1", "XFD5000"), "x") && !fits(range("A1", "XFD5000"), &"x\t".repeat(30)));
+        assert!(fits(range("A1", "J1048576"), &format!("\"{lines}\"")), "one cell with many lines");
+        assert!(!fits(range("A1", "J1048576"), &format!("\"{lines}")), "an open quote");
+        assert!(fits(range("A1", "XFD1048576"), "x") && !fits(range("A1", "Z9999"), "x"));
+        let html = format!("<table>{}</table>", "<TR><td>1</td></TR>".repeat(50_000));
+        assert!(check_paste(range("A1", "A1"), "x", Some(&html)).is_ok());
+        assert!(check_paste(range("A1", "C1048576"), "x", Some(&html)).is_err());
+    }
+}

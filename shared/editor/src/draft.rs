@@ -1,0 +1,70 @@
+//! Keeps the addresses in an unfinished formula right while others insert, delete, move and rename.
+
+use rustidocs_sheet::{SheetId, Workbook, formula};
+
+/// A formula that is being typed, by the ids of its cells.
+#[derive(Debug)]
+pub struct Draft {
+    /// The sheet of the cell that gets the formula.
+    home: SheetId,
+    /// The text before cells moved.
+    shown: String,
+    whole: Prefix,
+    /// The text before each mark.
+    marks: Vec<Option<Prefix>>,
+}
+
+/// The first part of a formula, in stored form.
+#[derive(Debug)]
+struct Prefix {
+    stored: String,
+    /// Number of brackets that the stored form closes, but the user has not closed yet.
+    open: usize,
+    /// A quoted text without its end.
+    quote: String,
+}
+
+impl Draft {
+    /// Finds the cells that a text names in this workbook. `marks` are places in the text, such as the caret,
+    /// in characters. Returns `None` if the text is no formula, or cannot become one.
+    pub fn new(text: &str, marks: &[usize], workbook: &Workbook, home: &SheetId) -> Option<Draft> {
+        let prefix = |text: &str| Prefix::of(text, workbook, home);
+        let whole = prefix(Some(text).filter(|text| text.starts_with('='))?)?;
+        let marks = marks.iter().map(|mark| prefix(&text.chars().take(*mark).collect::<String>())).collect();
+        Some(Draft { home: home.clone(), shown: whole.show(workbook, home), whole, marks })
+    }
+
+    /// Returns the text with the current addresses of its cells, and the places of the marks in it. `None` if
+    /// the addresses are still right.
+    pub fn follow(&self, workbook: &Workbook) -> Option<(String, Vec<usize>)> {
+        let text = self.whole.show(workbook, &self.home);
+        if text == self.shown || workbook.sheet(&self.home).is_none() {
+            return None;
+        }
+        let length = text.chars().count();
+        let place = |before: &Prefix| before.show(workbook, &self.home).chars().count().min(length);
+        let marks = self.marks.iter().map(|before| before.as_ref().map_or(length, place)).collect();
+        Some((text, marks))
+    }
+
+    /// Returns true if the formula names cells by their addresses.
+    pub fn has_addresses(&self) -> bool {
+        let is_reference = |piece: &_| matches!(piece, formula::stored::Piece::Reference(_));
+        formula::stored::pieces(&self.whole.stored).iter().any(is_reference)
+    }
+}
+
+impl Prefix {
+    fn of(text: &str, workbook: &Workbook, home: &str) -> Option<Prefix> {
+        let is_quoted = text.matches('"').count() % 2 == 1;
+        let (whole, quote) = text.split_at(text.rfind('"').filter(|_| is_quoted).unwrap_or(text.len()));
+        let (stored, open) = (formula::store(whole, workbook, home).ok()?, formula::check(whole).ok()?);
+        Some(Prefix { stored, open, quote: quote.to_owned() })
+    }
+
+    fn show(&self, workbook: &Workbook, home: &str) -> String {
+        let mut text = formula::show(&self.stored, workbook, Some(home));
+        text.truncate(text.len().saturating_sub(self.open));
+        text + &self.quote
+    }
+}

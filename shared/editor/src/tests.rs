@@ -1,0 +1,188 @@
+//! Tests the rules in which window and page once differed, and the JSON of commands.
+
+use rustidocs_calc::Values;
+use rustidocs_document::people::Role;
+use rustidocs_sheet::{Author, Axis, EditError, Position, Selection, Sheet, SheetDocument};
+use serde_json::{Value, json};
+
+use crate::user::SelectedCells;
+use crate::{Bounds, Command, Draft, Notice, Outcome, Refusal, User, apply};
+
+struct Fixture {
+    document: SheetDocument,
+    user: User,
+}
+
+impl Fixture {
+    /// A sheet with these rows of text with tabs.
+    fn with(rows: &str) -> Fixture {
+        let mut fixture = Fixture { document: SheetDocument::new(7).unwrap(), user: User::writer("Ana") };
+        fixture.run(json!({"do": "paste", "range": "A1", "text": rows})).unwrap();
+        fixture
+    }
+
+    fn run(&mut self, command: Value) -> Result<Outcome, Refusal> {
+        apply(
+            &mut self.document,
+            &Values::default(),
+            &mut self.user,
+            serde_json::from_value(command).unwrap(),
+        )
+    }
+
+    fn sheet(&self) -> &Sheet {
+        &self.document.workbook().sheets()[0]
+    }
+
+    fn typed(&self, address: &str) -> String {
+        let Position { row, col } = at(address);
+        self.document.workbook().typed(self.sheet(), self.sheet().key_at(row, col).unwrap())
+    }
+
+    fn visible_rows(&self) -> Vec<usize> {
+        self.sheet().rows().unfiltered(0..4).collect()
+    }
+}
+
+fn at(address: &str) -> Position {
+    Position::named(address).unwrap()
+}
+
+#[test]
+fn an_id_names_its_cell_wherever_it_stands_and_an_address_names_a_place() {
+    let mut fixture = Fixture::with("a\nb\nc");
+    let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
+    fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();
+    fixture.run(by_id.clone()).unwrap();
+    fixture.run(json!({"do": "type", "sheet": "sheet1", "at": "A2", "text": "address"})).unwrap();
+    assert_eq!([fixture.typed("A2"), fixture.typed("A5")], ["address", "id"]);
+    fixture.run(json!({"do": "delete", "range": "A5", "axis": "rows"})).unwrap();
+    assert_eq!(fixture.run(by_id), Err(Refusal::Gone));
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "A0"})), Err(Refusal::NoCell));
+    assert_eq!(
+        fixture.run(json!({"do": "clear", "sheet": "x", "range": "A1"})),
+        Err(EditError::NoSheet.into())
+    );
+    fixture.run(json!({"do": "add_sheet"})).unwrap();
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "Sheet2!A1"})), Err(Refusal::NoCell));
+}
+
+#[test]
+fn a_command_is_the_same_after_it_was_written_and_read() {
+    for command in [
+        json!({"do": "format", "range": "A1", "change": {"borders": ["outer", {"k": "double"}]}}),
+        json!({"do": "format", "sheet": "s0", "range": [[0, "c0"], "B2"], "change": "clear"}),
+        json!({"do": "replace", "text": "a", "with": "b", "match_case": true}),
+        json!({"do": "change_chart", "chart": "x", "at": "B2", "kind": "pie"}),
+        json!({"do": "table", "what": "condition", "col": 1, "condition": {"between": ["1", "2"]}}),
+        json!({"do": "table", "what": "restore", "header": "r0", "cols": ["c0", "c1"], "conditions": []}),
+        json!({"do": "undo"}),
+    ] {
+        let read: Command = serde_json::from_value(command).unwrap();
+        assert_eq!(serde_json::from_str::<Command>(&serde_json::to_string(&read).unwrap()).unwrap(), read);
+    }
+}
+
+#[test]
+fn a_reader_who_changes_the_shared_filter_goes_on_with_one_of_their_own() {
+    let mut fixture = Fixture::with("n\n1\n2\n3");
+    let above = |limit: &str| json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": limit}, "everybody": true});
+    let toggle = json!({"do": "table", "what": "filter", "range": "A1"});
+    fixture.run(toggle.clone()).unwrap();
+    assert!(!fixture.run(above("1")).unwrap().edit.updates.is_empty());
+    let writer = std::mem::replace(&mut fixture.user, User { role: Role::Read, ..User::writer("Ben") });
+
+    assert_eq!(fixture.run(toggle), Err(Refusal::ReadOnly), "the shared filter cannot be ended");
+    let outcome = fixture.run(above("2")).unwrap();
+    assert!(outcome.is_filtered_anew && outcome.edit.updates.is_empty());
+    assert_eq!(fixture.visible_rows(), [0, 3]);
+    assert_eq!(fixture.run(above("many")), Err(Refusal::NoNumber));
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "A1"})), Err(Refusal::ReadOnly));
+    assert_eq!(fixture.run(json!({"do": "undo"})), Err(Refusal::ReadOnly));
+
+    fixture.user = writer;
+    let copied = fixture.run(json!({"do": "copy", "range": "A1:A4"})).unwrap().copied.unwrap();
+    assert_eq!(copied.text, "n\n2\n3");
+}
+
+#[test]
+fn several_columns_are_fitted_by_one_command_that_one_undo_takes_back() {
+    let mut fixture = Fixture::with("a\tb\tc\td");
+    let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().into_iter().collect::<Vec<_>>();
+    fixture.run(json!({"do": "table", "what": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
+    assert_eq!(widths(&fixture), [(0, 24.0), (1, 81.0), (2, 1000.0)]);
+    fixture.run(json!({"do": "undo"})).unwrap();
+    assert_eq!((widths(&fixture), fixture.typed("A1")), (vec![], "a".into()));
+}
+
+#[test]
+fn a_command_that_would_hold_up_others_is_refused_only_in_a_shared_process() {
+    let mut fixture = Fixture::with("x");
+    let rows = json!({"do": "hide", "range": "1:10001", "axis": "rows"});
+    fixture.user.bounds = Bounds::Shared;
+    assert_eq!(fixture.run(rows.clone()), Err(EditError::TooLarge.into()));
+    assert_eq!(fixture.run(json!({"do": "merge", "range": "A1:B100000"})), Err(EditError::TooLarge.into()));
+    fixture.user.bounds = Bounds::Alone;
+    assert!(fixture.run(rows).is_ok());
+}
+
+#[test]
+fn the_selection_follows_moved_rows_and_leaves_collapsed_ones() {
+    let mut fixture = Fixture::with("a\nb\nc\nd");
+    let step = |range: &str, back| json!({"do": "table", "what": "move", "range": range, "axis": "rows", "back": back});
+    assert_eq!(fixture.run(step("A1", true)), Ok(Outcome::default()), "there is nothing above");
+    let moved = fixture.run(step("A1:A2", false)).unwrap().selection;
+    assert_eq!(
+        (moved, fixture.typed("A1")),
+        (Some(Selection { active: at("A2"), extent: at("A3") }), "c".into())
+    );
+
+    let outline =
+        |change| json!({"do": "table", "what": "outline", "range": "2:3", "axis": "rows", "change": change});
+    fixture.user.selected = SelectedCells::of(fixture.sheet(), Selection::cell(at("B2")));
+    assert_eq!(fixture.run(outline("group")).unwrap().selection, None);
+    assert_eq!(fixture.run(outline("collapse")).unwrap().selection, Some(Selection::cell(at("B4"))));
+}
+
+#[test]
+fn the_user_hears_of_what_a_command_did_beyond_the_request() {
+    let mut fixture = Fixture::with("tea\tteapot\nmilk");
+    let mut notices = |command| fixture.run(command).map(|outcome| outcome.notices);
+    let replaced = Notice::Replaced { cells: 2, hidden: 0 };
+    assert_eq!(notices(json!({"do": "replace", "text": "tea", "with": "t"})), Ok(vec![replaced]));
+    assert_eq!(notices(json!({"do": "merge", "range": "A1:B2"})), Ok(vec![Notice::Emptied(2)]));
+    for (strict, due) in [(false, Ok(vec![Notice::Unlisted])), (true, Err(Refusal::NotListed))] {
+        notices(json!({"do": "choices", "range": "D1", "source": "yes, no", "strict": strict})).unwrap();
+        assert_eq!(notices(json!({"do": "type", "at": "D1", "text": "maybe"})), due);
+    }
+    notices(json!({"do": "name_cells", "range": "D1", "name": "Answer"})).unwrap();
+    assert_eq!(
+        notices(json!({"do": "name_cells", "range": "D2", "name": "ANSWER"})),
+        Err(EditError::Name.into())
+    );
+}
+
+#[test]
+fn a_formula_means_the_cells_that_its_author_saw() {
+    let mut fixture = Fixture::with("10\n20\n30");
+    let (seen, home) = (fixture.document.workbook().layout(), fixture.sheet().id().clone());
+    let draft = Draft::new("=SUM(A9,\"A1", &[7], &seen, &home).unwrap();
+    assert!(draft.has_addresses() && !Draft::new("=1+\"A1\"", &[], &seen, &home).unwrap().has_addresses());
+    assert_eq!(draft.follow(fixture.document.workbook()), None);
+    assert_eq!(seen.layout_id(), fixture.document.workbook().layout_id());
+
+    fixture.run(json!({"do": "type", "at": "B9", "text": "x"})).unwrap();
+    fixture.document.act_for(Author(2));
+    fixture.document.insert_dimension(&home, Axis::Row, 0, 1).unwrap();
+    assert_ne!(seen.layout_id(), fixture.document.workbook().layout_id());
+    assert_eq!(draft.follow(fixture.document.workbook()), Some(("=SUM(A10,\"A1".into(), vec![8])));
+    let sum = json!({"do": "type", "at": ["r3", "c0"], "text": "=SUM(A1:A3)"});
+    let mut sum: Command = serde_json::from_value(sum).unwrap();
+    sum.follow(&seen, fixture.document.workbook());
+    apply(&mut fixture.document, &Values::default(), &mut fixture.user, sum).unwrap();
+    assert_eq!(fixture.typed("A5"), "=SUM(A2:A4)");
+
+    // A service that starts again knows the layouts that its browsers saw.
+    let loaded = SheetDocument::load(8, &fixture.document.document().snapshot().unwrap()).unwrap();
+    assert_eq!(loaded.workbook().layout_id(), fixture.document.workbook().layout_id());
+}

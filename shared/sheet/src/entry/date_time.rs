@@ -1,0 +1,302 @@
+//! Dates and times as people write them.
+
+use super::InputContext;
+use super::number::split_sign;
+use crate::format::calendar::{self, DAY, DateTimeSerial};
+use crate::locale::{DateOrder, Locale};
+
+/// Years with two digits below this number are in this century.
+const CENTURY_SPLIT: i32 = 30;
+/// Maximum number of digits in the hours of a duration.
+const HOUR_DIGITS_MAX: usize = 4;
+/// Longest date with its time, bytes. In longer texts a date is not looked for at every space.
+const DATE_TIME_BYTES_MAX: usize = 100;
+/// English names of months, which are read in every locale.
+const ENGLISH: [&str; 12] = [
+    "January",
+    "February",
+    "March",
+    "April",
+    "May",
+    "June",
+    "July",
+    "August",
+    "September",
+    "October",
+    "November",
+    "December",
+];
+
+/// Reads a date, a time or both as a number, with the format in which it is written.
+pub(super) fn read(text: &str, context: &InputContext) -> Option<(f64, Option<String>)> {
+    if text.len() > DATE_TIME_BYTES_MAX || !text.bytes().any(|letter| letter.is_ascii_digit()) {
+        return None;
+    }
+    let (milliseconds, format) = time(text, &context.locale)
+        .or_else(|| date(text, context))
+        .or_else(|| date_and_time(text, context))
+        .or_else(|| signed_time(text, &context.locale))?;
+    Some((DateTimeSerial { milliseconds }.number(), Some(format)))
+}
+
+/// `-1:30` and `+0:45`: hours in somebody's balance.
+fn signed_time(text: &str, locale: &Locale) -> Option<(i64, String)> {
+    let (sign, size) = split_sign(text)?;
+    let (milliseconds, format) = time(size, locale)?;
+    let minutes = format.find(':').filter(|_| !format.ends_with('M'))?;
+    Some((if sign == '-' { -milliseconds } else { milliseconds }, format!("[h]{}", &format[minutes..])))
+}
+
+fn date_and_time(text: &str, context: &InputContext) -> Option<(i64, String)> {
+    text.match_indices([' ', 'T', '\u{a0}', '\u{202f}']).find_map(|(at, between)| {
+        let (time, time_format) = time(&text[at + between.len()..], &context.locale)?;
+        let (day, day_format) = date(text[..at].trim_end_matches(','), context)?;
+        (time < DAY && !time_format.starts_with('['))
+            .then(|| (day + time, format!("{day_format} {time_format}")))
+    })
+}
+
+/// Reads a time: `14:30`, `9:05:30`, `12:30:15.250`, `3:30 PM`, `3 pm`. `27:30` is a duration.
+fn time(text: &str, locale: &Locale) -> Option<(i64, String)> {
+    let lower = text.to_ascii_lowercase();
+    let half =
+        [("am", 0), ("pm", 12)].into_iter().find_map(|(half, add)| Some((lower.strip_suffix(half)?, add)));
+    let clock = half.map_or(&lower[..], |(clock, _)| clock.trim_end());
+    let mut parts = clock.split(':');
+    let hours = parts.next()?;
+    let two = |text: &str| (text.len() == 2).then(|| digits(text).filter(|number| *number < 60)).flatten();
+    let minutes = match parts.next() {
+        Some(minutes) => Some(two(minutes)?),
+        // An hour alone needs AM or PM.
+        None => half.map(|_| None)?,
+    };
+    let (seconds, fraction) = match parts.next() {
+        Some(seconds) => {
+            let (seconds, fraction) = seconds.split_once(['.', locale.decimal]).unwrap_or((seconds, ""));
+            (Some(two(seconds)?), fraction)
+        }
+        None => (None, ""),
+    };
+    let hour_digits = if half.is_some() { 2 } else { HOUR_DIGITS_MAX };
+    if parts.next().is_some()
+        || hours.len() > hour_digits
+        || hours.len() > 2 && hours.starts_with('0')
+        || fraction.len() > 3
+    {
+        return None;
+    }
+    let mut hour = digits(hours)?;
+    if let Some((_, add)) = half {
+        hour = if (1..=12).contains(&hour) { hour % 12 + add } else { return None };
+    }
+    let after = if fraction.is_empty() { 0 } else { digits(&format!("{fraction:0<3}"))? };
+    let milliseconds = ((hour * 60 + minutes.unwrap_or(0)) * 60 + seconds.unwrap_or(0)) * 1000 + after;
+    let mut format = match hours.len() {
+        _ if hour >= 24 => "[h]:mm",
+        2 if half.is_none() => "hh:mm",
+        _ => "h:mm",
+    }
+    .to_owned();
+    if seconds.is_some() {
+        format.push_str(":ss");
+    }
+    if !fraction.is_empty() {
+        format.push_str(&format!(".{}", "0".repeat(fraction.len())));
+    }
+    if half.is_some() {
+        format.push_str(" AM/PM");
+    }
+    Some((milliseconds, format))
+}
+
+/// Part of a date.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Piece<'a> {
+    Number(&'a str),
+    Word(&'a str),
+    Between(&'a str),
+}
+
+fn pieces(text: &str) -> Vec<Piece<'_>> {
+    let kind = |letter: char| match letter {
+        _ if letter.is_ascii_digit() => 0,
+        _ if letter.is_alphabetic() => 1,
+        _ => 2,
+    };
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    for (at, letter) in text.char_indices() {
+        let next = at + letter.len_utf8();
+        if text[next..].chars().next().map(kind) != Some(kind(letter)) {
+            let piece = &text[start..next];
+            pieces.push([Piece::Number(piece), Piece::Word(piece), Piece::Between(piece)][kind(letter)]);
+            start = next;
+        }
+    }
+    pieces
+}
+
+/// Parts of a date as they were written. The month also has its letters in the number format.
+struct Written<'a> {
+    day: Option<&'a str>,
+    month: (u32, String),
+    year: Option<&'a str>,
+}
+
+fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
+    use Piece::{Between, Number, Word};
+    let pieces = pieces(text);
+    let locale = &context.locale;
+    match pieces[..] {
+        // Czechs write 14. 2. 2026, Croats 14.2.2026. and Hungarians 2026. 02. 14.
+        [Number(one), Between(sign), Number(two), Between(again), Number(three), ref end @ ..]
+            if sign == again
+                && (end.is_empty() || *end == [Between(".")] && one.len().max(three.len()) == 4) =>
+        {
+            let sign_alone = if sign == ". " { "." } else { sign };
+            numbers(one, two, three, sign_alone, locale)
+                .and_then(|(written, order)| finish(&written, order, sign, context))
+        }
+        // 14.5.
+        [Number(day), Between("."), Number(month), Between(".")]
+            if locale.date_separator == '.' && locale.order == DateOrder::DayMonthYear =>
+        {
+            finish(&numeric(day, month, None)?, DateOrder::DayMonthYear, ".", context)
+        }
+        // 3/4 is a date in every spreadsheet.
+        [Number(one), Between("/"), Number(two)] if locale.date_separator == '/' => match locale.order {
+            DateOrder::DayMonthYear => finish(&numeric(one, two, None)?, locale.order, "/", context),
+            _ => finish(&numeric(two, one, None)?, locale.order, "/", context),
+        },
+        // 14 Feb 2026, 14. Februar, 14-Feb-26
+        [Number(day), Between(sign), Word(month), Between(again), Number(year)]
+            if is_loose(sign)
+                && is_loose(again)
+                && (sign.trim() == again.trim() || sign == ". " || again == ". ") =>
+        {
+            let written = Written { day: Some(day), month: named(month, locale)?, year: Some(year) };
+            finish(
+                &written,
+                DateOrder::DayMonthYear,
+                // 14 févr. 2026 has an abbreviation in it.
+                if again.trim().is_empty() || again == ". " { sign } else { again },
+                context,
+            )
+        }
+        [Number(day), Between(sign @ (" " | ". " | "\u{a0}")), Word(month)] => {
+            let written = Written { day: Some(day), month: named(month, locale)?, year: None };
+            finish(&written, DateOrder::DayMonthYear, sign, context)
+        }
+        // February 14, 2026
+        [Word(month), Between(" " | ". "), Number(day), Between(", " | " "), Number(year)]
+            if year.len() == 4 =>
+        {
+            let written = Written { day: Some(day), month: named(month, locale)?, year: Some(year) };
+            finish(&written, DateOrder::MonthDayYear, " ", context)
+        }
+        // Feb 14; `Sep-2` is a gene.
+        [Word(month), Between(" " | ". "), Number(day)]
+            if day.len() <= 2 && locale.order == DateOrder::MonthDayYear =>
+        {
+            let written = Written { day: Some(day), month: named(month, locale)?, year: None };
+            finish(&written, DateOrder::MonthDayYear, " ", context)
+        }
+        // Feb 2026
+        [Word(month), Between(" " | ". " | "-"), Number(year)] if year.len() == 4 => finish(
+            &Written { day: None, month: named(month, locale)?, year: Some(year) },
+            DateOrder::DayMonthYear,
+            " ",
+            context,
+        ),
+        _ => None,
+    }
+}
+
+/// Finds day, month and year among three numbers.
+fn numbers<'a>(
+    one: &'a str,
+    two: &'a str,
+    three: &'a str,
+    sign: &str,
+    locale: &Locale,
+) -> Option<(Written<'a>, DateOrder)> {
+    let order = match (one.len(), three.len(), sign) {
+        (4, _, "-" | "/") => DateOrder::YearMonthDay,
+        (4, _, ".") if locale.order == DateOrder::YearMonthDay => DateOrder::YearMonthDay,
+        // A date with points starts with the day in every country.
+        (_, 2 | 4, ".") => DateOrder::DayMonthYear,
+        (_, 4, "-" | "/") => locale.order,
+        (_, 2, "/" | "-") if sign.starts_with(locale.date_separator) => locale.order,
+        _ => return None,
+    };
+    let (day, month, year) = match order {
+        DateOrder::YearMonthDay if one.len() == 4 => (three, two, one),
+        DateOrder::YearMonthDay => return None,
+        DateOrder::DayMonthYear => (one, two, three),
+        DateOrder::MonthDayYear => (two, one, three),
+    };
+    Some((numeric(day, month, Some(year))?, order))
+}
+
+fn numeric<'a>(day: &'a str, month: &'a str, year: Option<&'a str>) -> Option<Written<'a>> {
+    // The format has two digits if both numbers do, as in 04.05. and 14.12.
+    let padded = day.len() == 2 && month.len() == 2;
+    let number = digits(month).filter(|_| month.len() <= 2)?;
+    Some(Written { day: Some(day), month: (number as u32, if padded { "mm" } else { "m" }.to_owned()), year })
+}
+
+/// Returns the month with this name, and its letters in a number format.
+fn named(name: &str, locale: &Locale) -> Option<(u32, String)> {
+    let name = name.to_lowercase();
+    let is = |known: &str| known.to_lowercase().trim_end_matches('.') == name;
+    let among = |names: &[&str]| names.iter().position(|known| is(known));
+    let long = among(locale.months).or_else(|| among(&ENGLISH)).map(|month| (month, "mmmm"));
+    // Sep and Sept.
+    let begins = |known: &&str| name.len() >= 3 && known.to_lowercase().starts_with(&name);
+    let short = || among(locale.months_short).or_else(|| ENGLISH.iter().position(&begins));
+    let (month, letters) = long.or_else(|| short().map(|month| (month, "mmm")))?;
+    Some((month as u32 + 1, letters.to_owned()))
+}
+
+fn is_loose(sign: &str) -> bool {
+    matches!(sign, " " | "-" | "/" | "." | ". " | "\u{a0}")
+}
+
+fn finish(
+    written: &Written<'_>,
+    order: DateOrder,
+    sign: &str,
+    context: &InputContext,
+) -> Option<(i64, String)> {
+    let (year, year_letters) = match written.year {
+        None => (context.year?, "yyyy"),
+        Some(text) if text.len() == 4 => (digits(text)? as i32, "yyyy"),
+        Some(text) if text.len() == 2 => {
+            let year = digits(text)? as i32;
+            (year + if year < CENTURY_SPLIT { 2000 } else { 1900 }, "yy")
+        }
+        Some(_) => return None,
+    };
+    let day = written.day.map_or(Some(1), |day| digits(day).filter(|_| day.len() <= 2))?;
+    let number = calendar::day(year, written.month.0, u32::try_from(day).ok()?)?;
+    let (month, is_named) = (&written.month.1, written.month.1.len() > 2);
+    let day_letters = match written.day {
+        Some(day) if month == "mm" || is_named && day.starts_with('0') => "dd",
+        Some(_) => "d",
+        None => return Some((number * DAY, format!("{month} {year_letters}"))),
+    };
+    let format = match order {
+        DateOrder::YearMonthDay => format!("{year_letters}{sign}{month}{sign}{day_letters}"),
+        DateOrder::DayMonthYear if is_named && sign == ". " => {
+            format!("{day_letters}. {month} {year_letters}")
+        }
+        DateOrder::DayMonthYear => format!("{day_letters}{sign}{month}{sign}{year_letters}"),
+        DateOrder::MonthDayYear if is_named => format!("{month} {day_letters}, {year_letters}"),
+        DateOrder::MonthDayYear => format!("{month}{sign}{day_letters}{sign}{year_letters}"),
+    };
+    Some((number * DAY, format))
+}
+
+fn digits(text: &str) -> Option<i64> {
+    (!text.is_empty() && text.bytes().all(|digit| digit.is_ascii_digit())).then(|| text.parse().ok())?
+}

@@ -1,0 +1,12 @@
+//! Requests with curl, as the guides make them.
+
+use std::process::Command;
+
+/// Runs curl with these arguments, and returns the body of the answer. The status must be a success.
+pub fn curl(arguments: &[&str]) -> Vec<u8> {
+    let mut curl = Command::new("curl");
+    curl.args(["--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", "60"]);
+    let output = curl.args(arguments).output().expect("curl is installed");
+    assert!(output.status.success(), "curl {arguments:?}: {}", String::from_utf8_lossy(&output.stdout));
+    output.stdout
+}
