@@ -1,5 +1,16 @@
 //! The node of the cache cluster: `rustidocs-node`.
 //!
+//! # Examples
+//!
+//! A node takes the settings of Redis, by their names in `redis.conf`.
+//!
+//! ```
+//! let arguments = ["--port", "7000", "--appendfsync", "always"].map(String::from);
+//! let settings = cluster::config::directives::load(arguments.into_iter())?;
+//! assert_eq!(settings.get("appendfsync"), Some("always"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! The modules are floors of a house. No module imports from a floor above its own (`cargo xtask tidy`). From

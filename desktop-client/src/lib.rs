@@ -1,5 +1,15 @@
 //! The desktop editor.
 //!
+//! # Examples
+//!
+//! A window connects to a service, and knows the page of each of its documents.
+//!
+//! ```
+//! let server: desktop_client::session::Server = "ws://docs.example:8080".parse()?;
+//! assert_eq!(server.page(&"plan".parse()?).as_deref(), Some("http://docs.example:8080/d/plan"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`command_line`]: the arguments of the program. [`convert`]: its command for files.

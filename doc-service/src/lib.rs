@@ -1,5 +1,18 @@
 //! The document service: WebSocket clients in front, the cluster behind, and one room for each open document.
 //!
+//! # Examples
+//!
+//! The service turns the Yjs state of a document into what programs read.
+//!
+//! ```
+//! use doc_service::export::{Format, read};
+//! use rustidocs_document::{Kind, TextDocument};
+//!
+//! let state = TextDocument::new(1)?.splice(0, 0, "Hello", 0)?.ok_or("nothing has changed")?;
+//! assert_eq!(read(Kind::Text, &state, Format::Text)?, "Hello");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! The modules are floors of a house. No module imports from a floor above its own (`cargo xtask tidy`). From

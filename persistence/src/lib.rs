@@ -3,6 +3,23 @@
 //! `FORMAT.md` beside this crate describes the format, the assumptions about the disk, and why rewriting is
 //! correct.
 //!
+//! # Examples
+//!
+//! A record is appended at once, and is on the disk later.
+//!
+//! ```
+//! use persistence::{Config, Store};
+//! use shared::slot::Slot;
+//!
+//! let folder = shared::testing::TempFolder::new("example");
+//! let (store, _recovered) = Store::open(&Config::new(folder.path()), &())?;
+//! store.start()?;
+//! store.append(Slot::of_key(b"notes"), |record| record.extend(b"any bytes"))?;
+//! store.wait_durable_blocking(store.generation())?;
+//! store.close()?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`Store`] (`store`): the API: open, append, wait, close. [`Config`] (`config`), [`Error`] (`error`).

@@ -1,6 +1,20 @@
 //! The parts that both ends of a connection must agree on. Documents are in crates of their own, in the
 //! folders beside `src`, so that the node does not depend on them.
 //!
+//! # Examples
+//!
+//! Everything of one document lies in one slot.
+//!
+//! ```
+//! use shared::names::DocumentId;
+//! use shared::slot::Slot;
+//!
+//! let id: DocumentId = "notes".parse()?;
+//! assert_eq!(id.snapshot_key(), "doc:{notes}");
+//! assert_eq!(Slot::of_key(b"doc:{notes}:log"), Slot::of_key(b"notes"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`limits`]: every bound by name, with its unit.

@@ -38,6 +38,7 @@ cargo xtask COMMAND
   test [-p CRATE] [FILTER]…
                      install what tests need, build, run every test, or those of a crate or with such names
   test --all         the same with more random cases and seeds: a run for the night
+  test --doc            the examples in the documentation
   test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba
   sim [meta] [--seeds N] [--from S]
                      simulate a whole cluster, its clients and what goes wrong, a process a seed

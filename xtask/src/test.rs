@@ -31,6 +31,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     if arguments == ["--other-servers"] {
         return on_other_servers();
     }
+    if arguments == ["--doc"] {
+        return examples();
+    }
     // Always all crates: with a part of them, cargo would build their dependencies again.
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
     let mut words = arguments.iter();
@@ -58,7 +61,12 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
-    if deep { on_other_servers() } else { Ok(()) }
+    if deep { examples().and_then(|()| on_other_servers()) } else { Ok(()) }
+}
+
+/// Runs the examples in the documentation. nextest cannot.
+fn examples() -> Outcome {
+    finish(build::cargo(&["test", "--doc"]))
 }
 
 /// Runs tests of the service on Valkey and on a new Redis. Installs them into `target/` with micromamba.

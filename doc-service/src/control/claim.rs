@@ -7,6 +7,10 @@ use shared::rt::time::Duration;
 const REMEMBERED: Duration = Duration::from_secs(10);
 
 /// Claims a request. Returns false if another service has claimed it.
+///
+/// # Errors
+///
+/// The cluster does not answer.
 pub async fn claim(client: &Client, id: &str) -> Result<bool, ClientError> {
     let claim = Command::new("SET")
         .key(format!("docs:control:request:{id}"))

@@ -22,6 +22,10 @@ use tokio::sync::Semaphore;
 use crate::program::Programs;
 
 /// Subscribes to the control channel. [`serve`] gets all requests from now on.
+///
+/// # Errors
+///
+/// The cluster does not answer.
 pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
     client.subscribe(CONTROL_CHANNEL).await
 }

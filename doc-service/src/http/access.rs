@@ -20,6 +20,10 @@ pub struct AccessQuery {
 }
 
 /// Returns the sender's right to a document, or to the list of documents.
+///
+/// # Errors
+///
+/// The query is malformed, or the sender has no such right.
 pub async fn access(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -72,6 +72,10 @@ pub struct Rename {
 }
 
 /// Creates a document. Returns 201 with its metadata.
+///
+/// # Errors
+///
+/// The sender lacks the right, a field is malformed, the id is taken, or the cluster does not answer.
 pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -86,6 +90,10 @@ pub async fn create(
 
 /// Lists the documents of a workspace that the sender may read, last changed first. It also tells the
 /// sender's role in them, and if the sender may create others.
+///
+/// # Errors
+///
+/// The query is malformed, the token is not valid, or the cluster does not answer.
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -113,6 +121,10 @@ pub async fn list(
 
 /// Returns the current document as `text`, `csv` (the values of a sheet) or `json` (everything), as a file
 /// for other programs (`xlsx`, `tsv`, or `csv` with the name of one sheet), or only its metadata (`info`).
+///
+/// # Errors
+///
+/// The sender lacks the right, the document is unknown or has no such format, or it cannot be loaded now.
 pub async fn read(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -133,6 +145,10 @@ pub async fn read(
 }
 
 /// Answers like [`read`], without a body and its length. So it does not load the document.
+///
+/// # Errors
+///
+/// The sender lacks the right, the document is unknown or has no such format, or the cluster does not answer.
 pub async fn exists(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -163,6 +179,10 @@ pub async fn exists(
 }
 
 /// Gives a document a new title.
+///
+/// # Errors
+///
+/// The sender lacks the right, the title or the document is not valid, or the cluster does not answer.
 pub async fn rename(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -176,6 +196,10 @@ pub async fn rename(
 }
 
 /// Deletes a document and returns 204. Clients that have it open are told.
+///
+/// # Errors
+///
+/// The sender lacks the right, the document is unknown, or the cluster does not answer.
 pub async fn delete(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -78,6 +78,10 @@ impl Import {
 
 /// Makes a document from the file in the body. Returns 201 with its metadata, and in `not_kept` the parts of
 /// the file that it does not keep.
+///
+/// # Errors
+///
+/// The sender lacks the right, the file is too large or unreadable, or the document cannot be made.
 pub async fn import(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -20,6 +20,10 @@ const SECRET_REASON: &str =
 
 /// Needs no token, so that every monitor can ask. Returns 200 if every primary has just saved a write, and
 /// 503 otherwise. The reason has addresses of the cluster, so only whoever may do everything is told.
+///
+/// # Errors
+///
+/// 503: the cluster does not save now.
 pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: NoQuery,
@@ -38,6 +42,10 @@ fn may_know(service: &Service, headers: &HeaderMap) -> bool {
 }
 
 /// Returns the counters in Prometheus's text format, to whoever may do everything.
+///
+/// # Errors
+///
+/// The sender lacks the right.
 pub async fn metrics(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -45,6 +45,10 @@ pub struct Which {
 type Id = Result<Path<String>, PathRejection>;
 
 /// Returns the links that are valid now. It does not return their tokens, which nobody keeps.
+///
+/// # Errors
+///
+/// The sender lacks the right, or the cluster does not answer.
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -57,6 +61,10 @@ pub async fn list(
 }
 
 /// Makes a link. Returns 201 with the link and its address, which has the token.
+///
+/// # Errors
+///
+/// The sender lacks the right, a field is malformed, or the link cannot be signed or stored.
 pub async fn make(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -90,6 +98,10 @@ pub async fn make(
 }
 
 /// Gives everybody who has a link another role, also those who are connected.
+///
+/// # Errors
+///
+/// The sender lacks the right, the link is unknown, or the cluster does not answer.
 pub async fn change(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -105,6 +117,10 @@ pub async fn change(
 }
 
 /// Revokes a link and returns 204. Everybody who is connected by it is closed.
+///
+/// # Errors
+///
+/// The sender lacks the right, the link is unknown, or the cluster does not answer.
 pub async fn revoke(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -71,12 +71,20 @@ fn way_up(path: &str) -> String {
 }
 
 /// Returns a file of the application. Browsers may keep it for ever.
+///
+/// # Errors
+///
+/// There is no such file.
 pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name == name);
     file.map(|file| file.answer(&headers)).ok_or_else(|| HttpError::not_found("there is no such file"))
 }
 
 /// Returns the licences of the packages in the application.
+///
+/// # Errors
+///
+/// The service was built without the page.
 pub async fn licences(_: super::NoQuery, headers: HeaderMap) -> Result<Response, HttpError> {
     let file = files::FILES.iter().find(|file| file.name.starts_with("licences-"));
     let mut answer =

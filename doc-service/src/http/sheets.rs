@@ -35,6 +35,10 @@ pub struct TokenQuery {
 }
 
 /// Upgrades to a WebSocket with the messages of [`crate::sheet`].
+///
+/// # Errors
+///
+/// The request is malformed, or is no upgrade to a WebSocket.
 pub async fn upgrade(
     Extension(sheets): Extension<Arc<OpenSheets>>,
     Extension(incoming): Extension<Arc<Incoming>>,

@@ -50,6 +50,10 @@ pub struct JoinQuery {
 
 /// Upgrades to a WebSocket that joins the room of the document. A missing document also gets a room, because
 /// a y-websocket client expects one. Its first save makes it a text document.
+///
+/// # Errors
+///
+/// The request is malformed, or is no upgrade to a WebSocket.
 pub async fn upgrade(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<Incoming>>,
@@ -84,6 +88,10 @@ pub async fn upgrade(
 }
 
 /// Upgrades a request of HocuspocusProvider. Its documents and their tokens come in messages.
+///
+/// # Errors
+///
+/// The request is malformed, or is no upgrade to a WebSocket.
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<Incoming>>,
@@ -117,6 +125,10 @@ pub async fn elsewhere(
 }
 
 /// Answers requests to unknown addresses.
+///
+/// # Errors
+///
+/// The request is no upgrade to a WebSocket: 404.
 pub async fn nowhere(
     State(service): State<Arc<Service>>,
     Extension(incoming): Extension<Arc<Incoming>>,

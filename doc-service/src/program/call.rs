@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use rustidocs_document::rich::RichTextError;
 use rustidocs_editor::Refusal;
 use rustidocs_files::Losses;
 use rustidocs_sheet::{EditError, Locale};
@@ -217,7 +218,13 @@ impl Problem {
 impl From<Refusal> for Problem {
     fn from(refusal: Refusal) -> Problem {
         let status = match &refusal {
-            Refusal::Edit(EditError::Broken(_)) => return Problem::damaged(refusal),
+            Refusal::Edit(EditError::Broken(_)) | Refusal::Rich(RichTextError::Broken(_)) => {
+                return Problem::damaged(refusal);
+            }
+            Refusal::Rich(error) => {
+                let problem = Problem::new(StatusCode::UNPROCESSABLE_ENTITY, refusal.code(), error);
+                return problem.within(&error.pointer()).within("/content");
+            }
             Refusal::Edit(EditError::NoSheet) => {
                 return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal).within("/sheet");
             }

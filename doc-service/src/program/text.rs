@@ -3,9 +3,8 @@
 use std::collections::VecDeque;
 
 use rustidocs_document::text::{self, with_lf};
-use rustidocs_document::{BadUpdate, TextDocument};
-use rustidocs_editor::Refusal;
-use rustidocs_editor::text::apply_to_text;
+use rustidocs_document::{BadUpdate, TextDocument, rich};
+use rustidocs_editor::text::{apply_to_text, check_plain};
 use serde_json::{Value, json};
 use shared::protocol::state_vector::ClientId;
 use shared::rt::time::now_ms;
@@ -41,9 +40,12 @@ impl TextReplica {
     /// Returns the document in a format, or `None` if it does not have that one.
     pub(super) fn export(&mut self, format: Format) -> Result<Option<String>, Problem> {
         let document = self.document.document();
-        let exported = match format {
-            Format::Text | Format::Markdown => text::plain(document).map_err(Problem::damaged)?,
-            Format::Json => export::export(document, export::Format::Json).map_err(CatalogError::from)?,
+        let exported = match (format, rich::read(document).map_err(Problem::damaged)?) {
+            (Format::Markdown, Some(rich)) => rich.to_markdown(),
+            (Format::Html, Some(rich)) => rich.to_html(),
+            (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
+            (Format::Text | Format::Markdown, _) => text::plain(document).map_err(Problem::damaged)?,
+            (Format::Json, None) => export::export(document, export::Format::Json).map_err(CatalogError::from)?,
             _ => return Ok(None),
         };
         self.see();
@@ -61,7 +63,6 @@ impl TextReplica {
     fn command(&mut self, json: &Value, made: &mut Made) -> Result<Value, Problem> {
         made.check_time()?;
         let command = commands::read(json)?;
-        self.check_plain()?;
         let outcome = apply_to_text(&mut self.document, command)?;
         made.add(outcome.updates)?;
         Ok(json!({ "places": outcome.places }))
@@ -73,7 +74,7 @@ impl TextReplica {
         is_conditional: bool,
         made: &mut Made,
     ) -> Result<(), Problem> {
-        self.check_plain()?;
+        check_plain(&self.document)?;
         let written = std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not UTF-8"))?;
         let (current, now_ms) = (self.document.visible().to_string(), now_ms());
         // The merge needs a first change, also if nobody has typed.
@@ -89,13 +90,6 @@ impl TextReplica {
         self.remember(Change { at_ms: now_ms, is_set: true, bytes: text.len(), hunks });
         self.seen = Some(text);
         Ok(())
-    }
-
-    fn check_plain(&self) -> Result<(), Problem> {
-        match self.document.elsewhere().map_err(Problem::damaged)? {
-            Some(_) => Err(Refusal::NotPlainText.into()),
-            None => Ok(()),
-        }
     }
 
     /// Records that a program has the current text.

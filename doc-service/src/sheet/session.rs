@@ -97,6 +97,10 @@ impl SheetSession {
     }
 
     /// Adds a browser.
+    ///
+    /// # Errors
+    ///
+    /// The document is full of people, or has no sheet.
     pub fn join(&mut self, view_outbox: ViewOutbox, rights: Rights) -> Result<SheetClientId, CloseReason> {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
             return Err(CloseReason::Full("people in this sheet"));

@@ -1,5 +1,23 @@
 //! Values of formulas. Every peer computes them for itself, and they are not part of the document.
 //!
+//! # Examples
+//!
+//! An evaluator computes beside the thread that edits.
+//!
+//! ```
+//! use rustidocs_sheet::genesis::FIRST_SHEET;
+//! use rustidocs_sheet::{Position, SheetDocument};
+//!
+//! let mut document = SheetDocument::new(1)?;
+//! document.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "=6*7")?;
+//! let mut evaluator = rustidocs_calc::EvaluatorClient::spawn(|| {})?;
+//! evaluator.load(document.workbook());
+//! let values = evaluator.wait(std::time::Duration::from_secs(60)).ok_or("no values in time")?;
+//! let sheet = &document.workbook().sheets()[0];
+//! assert_eq!(values.shown(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "42");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`Engine`]: interface of a spreadsheet engine. [`ironcalc`] implements it with ironcalc_base.

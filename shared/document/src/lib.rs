@@ -1,12 +1,27 @@
 //! A document that many people edit at the same time: a text or a sheet. It uses yrs, and checks every update
 //! first.
 //!
+//! # Examples
+//!
+//! An edit is an update, which the other replicas apply.
+//!
+//! ```
+//! use rustidocs_document::TextDocument;
+//!
+//! let (mut ana, mut ben) = (TextDocument::new(1)?, TextDocument::new(2)?);
+//! let update = ana.splice(0, 0, "Hello", 0)?.ok_or("nothing has changed")?;
+//! ben.apply(&[&update]);
+//! assert_eq!(ben.visible().to_string(), "Hello");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`update`]: an update as bytes, parsed without trust. [`validate`] checks one.
 //! - [`guard`]: checks between an update and the merge engine: [`Document`], [`rebuild`].
 //! - [`text`]: a text with its visible characters, undo, and anchors that move with the characters around
 //!   them.
+//! - [`rich`]: documents of Tiptap, BlockNote and Lexical as ProseMirror JSON, HTML and Markdown.
 //! - [`people`]: names, colours, carets and rights of people. [`catalog`]: the list of documents.
 //! - [`undo`]: undo of an author's own edits only.
 //! - [`roots`]: names of the root types. [`other_roots`]: data beside the text or the sheets.
@@ -21,6 +36,7 @@ pub mod catalog;
 pub mod guard;
 pub mod other_roots;
 pub mod people;
+pub mod rich;
 pub mod roots;
 pub mod text;
 pub mod undo;

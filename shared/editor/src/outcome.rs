@@ -94,6 +94,9 @@ pub enum Refusal {
     /// The text belongs to a rich-text editor or another program, and plain text would stand beside it.
     #[error("this document is not plain text")]
     NotPlainText,
+    /// Content cannot be appended to a rich text.
+    #[error(transparent)]
+    Rich(#[from] rustidocs_document::rich::RichTextError),
 }
 
 impl Refusal {
@@ -124,6 +127,7 @@ impl Refusal {
             Refusal::Ambiguous(_) => "ambiguous",
             Refusal::NoPlace(_) => "no_place",
             Refusal::NotPlainText => "not_plain_text",
+            Refusal::Rich(_) => "rich_text",
             Refusal::ReadOnly => "read_only",
         }
     }

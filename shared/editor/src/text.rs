@@ -1,6 +1,7 @@
 //! Commands for texts. Positions count Unicode characters, from 0.
 
 use rustidocs_document::TextDocument;
+use rustidocs_document::rich::Node;
 use rustidocs_document::text::with_lf;
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
@@ -9,7 +10,7 @@ use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
 use crate::outcome::Refusal;
 
 /// One request to change a text. A searched text must be there exactly once, unless `all` is true.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TextCommand {
@@ -24,6 +25,8 @@ pub enum TextCommand {
     },
     /// Adds a text at the end.
     Append { text: String },
+    /// Adds a block, or the blocks of a `doc`, at the end of a rich text. They are ProseMirror JSON.
+    AppendRich { content: Node },
     /// Deletes a part.
     Delete {
         #[serde(flatten)]
@@ -60,14 +63,21 @@ pub struct TextOutcome {
     pub places: usize,
 }
 
-/// Carries out a command. The caller has checked that the document is plain text, and the user's right.
+/// Carries out a command. The caller has checked the user's right.
 ///
 /// # Errors
 ///
-/// The place is not there, is not clear, or the result would be too long. Then nothing was changed.
+/// The command is for another kind of text, the place is not there or not clear, or the result would be too
+/// long. Then nothing was changed.
 pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Result<TextOutcome, Refusal> {
+    if !matches!(command, TextCommand::AppendRich { .. }) {
+        check_plain(document)?;
+    }
     let end = document.visible().len();
     let (places, text) = match command {
+        TextCommand::AppendRich { content } => {
+            return Ok(TextOutcome { updates: document.append_rich(&content)?.into_iter().collect(), places: 1 });
+        }
         TextCommand::Append { text } => (vec![(end, 0)], text),
         TextCommand::Insert { text, at, before, after, all } => match (at, before, after) {
             (Some(at), None, None) => (vec![(at, 0)], text),
@@ -94,6 +104,18 @@ pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Resul
         outcome.updates.extend(document.splice(at, length, &text, 0).map_err(EditError::from)?);
     }
     Ok(outcome)
+}
+
+/// Checks that letters can be written into a text.
+///
+/// # Errors
+///
+/// The text belongs to a rich-text editor or another program, or is broken.
+pub fn check_plain(document: &TextDocument) -> Result<(), Refusal> {
+    match document.elsewhere().map_err(EditError::from)? {
+        Some(_) => Err(Refusal::NotPlainText),
+        None => Ok(()),
+    }
 }
 
 impl TextPart {

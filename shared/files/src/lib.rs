@@ -3,6 +3,19 @@
 //! A file may be damaged or hostile. So a service or a window calls [`process::read`], which reads it in a
 //! separate process with limited memory and time.
 //!
+//! # Examples
+//!
+//! The format of a file is found from its bytes.
+//!
+//! ```
+//! use rustidocs_files::{Format, Options, convert};
+//!
+//! let (xlsx, _) = convert(b"tea,3\ncake,4\n", &Options::default(), Format::Xlsx, None)?;
+//! let (tsv, _) = convert(&xlsx.bytes, &Options::default(), Format::Tsv, None)?;
+//! assert!(String::from_utf8(tsv.bytes)?.contains("cake\t4"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`import`]: makes the updates of a new document from a file. [`process`]: the same in a process of its

@@ -21,6 +21,23 @@
 //! register in which the last write wins. The values of formulas are computed by every peer and are never
 //! sent.
 //!
+//! # Examples
+//!
+//! An edit has the updates for the other replicas.
+//!
+//! ```
+//! use rustidocs_sheet::genesis::FIRST_SHEET;
+//! use rustidocs_sheet::{Position, SheetDocument};
+//!
+//! let (mut ana, mut ben) = (SheetDocument::new(1)?, SheetDocument::new(2)?);
+//! for update in ana.type_into(FIRST_SHEET, Position { row: 0, col: 0 }, "=sum(b1:b3")?.updates {
+//!     ben.apply(&[&update]);
+//! }
+//! let sheet = &ben.workbook().sheets()[0];
+//! assert_eq!(ben.workbook().typed(sheet, sheet.key_at(0, 0).ok_or("no cell A1")?), "=SUM(B1:B3)");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Layout
 //!
 //! - [`SheetDocument`]: the document as a window or a service uses it. `edit`: operations on it. `range`:

@@ -313,6 +313,19 @@ impl Document {
         self.merge(decoded)
     }
 
+    /// Applies a local edit that was written as bytes with the id of [`Document::client`]. It is checked as
+    /// in [`Document::accept`], so an edit beyond a limit is refused and breaks nothing.
+    pub(crate) fn accept_own(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+        let (mut decoded, impersonated) = (Vec::new(), self.impersonated);
+        let applied = self.admit(update, &mut { Bounds::UNPUBLISHED }, &mut decoded);
+        self.impersonated = impersonated;
+        if applied? != Applied::New {
+            return Err(BadUpdate::Misplaced);
+        }
+        self.edited = true;
+        self.merge(decoded)
+    }
+
     /// Records a local change that was not made by [`Document::edit`], such as one by the undo manager.
     /// Returns the update to publish.
     pub(crate) fn note(&mut self, update: Vec<u8>) -> Result<Vec<u8>, Broken> {

@@ -90,6 +90,12 @@ impl<'l, 'a> Items<'l, 'a> {
         (!self.is_deleted(last)).then_some(block)
     }
 
+    /// Returns the last child of a type, even if it is deleted. An appended item has it as its origin.
+    pub(crate) fn last(&self, parent: Parent<'a>) -> Option<Id> {
+        let (first, len) = self.lists.structure.list(parent, None).last()?;
+        Some(Id { clock: first.clock + len - 1, ..first })
+    }
+
     /// Returns true if a type is, or was, used as a text. Deleted children count as characters.
     pub(crate) fn is_text(&self, parent: Parent<'a>) -> bool {
         let is_of_text = |block: &&Block<'_>| {

@@ -10,6 +10,7 @@ use super::observed::{self, Changes};
 use super::visible::VisibleText;
 use super::{CONTENT, with_lf};
 use crate::guard::{Applied, Broken, Document};
+use crate::rich::{self, RichTextError};
 use crate::undo::{Direction, Undo};
 use crate::update::BadUpdate;
 use crate::{Kind, META};
@@ -128,6 +129,27 @@ impl TextDocument {
         let ((), update) = self.checked(outcome)?;
         self.visible.splice(at, deleted, &inserted);
         Ok(update)
+    }
+
+    /// Appends a `doc` node or one block to a [rich text](crate::rich), in the dialect of its editor. An
+    /// empty document becomes Tiptap's fragment `default`. Returns the update to publish, or `None` for a
+    /// `doc` without content. The edit is no step of undo.
+    ///
+    /// # Errors
+    ///
+    /// [`RichTextError`] if the document is a plain text, or its editor could not load the content. The
+    /// document is then unchanged, unless it [is broken](Document::is_broken).
+    pub fn append_rich(&mut self, content: &rich::Node) -> Result<Option<Vec<u8>>, RichTextError> {
+        let Some(update) = rich::appending(&self.document, content)? else { return Ok(None) };
+        let accepted = self.document.accept_own(&update);
+        if self.document.is_broken() {
+            self.undo.abandon();
+            return Err(Broken.into());
+        }
+        accepted.map_err(RichTextError::Refused)?;
+        // The rich text may be in the root `content`, whose blocks the visible text counts.
+        self.take_observed()?;
+        Ok(Some(update))
     }
 
     /// A typed word with the spaces after it is one step of undo, however long it takes. Other edits are one

@@ -20,7 +20,7 @@ pub(super) struct Formats<'a> {
 
 /// Bytes that may still be written more than once. Each run of letters repeats its formats, and each
 /// attribute escapes its value again. Without a bound, a document of a few megabytes could fill any memory.
-pub(super) struct ByteBudget(Cell<usize>);
+pub(crate) struct ByteBudget(Cell<usize>);
 
 impl<'a> Formats<'a> {
     /// Sets a format from here on. `value` is JSON; null ends the format.
@@ -50,8 +50,12 @@ impl ByteBudget {
         ByteBudget(Cell::new(DOCUMENT_BYTES_MAX))
     }
 
+    pub(crate) fn of(bytes: usize) -> ByteBudget {
+        ByteBudget(Cell::new(bytes))
+    }
+
     /// Takes some bytes. Returns false if fewer were left.
-    pub(super) fn take(&self, bytes: usize) -> bool {
+    pub(crate) fn take(&self, bytes: usize) -> bool {
         let left = self.0.get().checked_sub(bytes);
         self.0.set(left.unwrap_or(0));
         left.is_some()

@@ -72,7 +72,7 @@ fn text(node: &Node<'_>, budget: &ByteBudget) -> Value {
 }
 
 /// Converts an item of a list or the value of a key to JSON.
-pub(super) fn item(item: &Item<'_>, budget: &ByteBudget) -> Value {
+pub(crate) fn item(item: &Item<'_>, budget: &ByteBudget) -> Value {
     match item {
         Item::Letters(letters) => letters.to_string().into(),
         Item::Embed(json) => parsed(json),
@@ -86,7 +86,7 @@ pub(super) fn item(item: &Item<'_>, budget: &ByteBudget) -> Value {
 
 /// Parses JSON that was checked on arrival. A value that only JavaScript can read (half of a surrogate pair)
 /// stays a text.
-pub(super) fn parsed(json: &str) -> Value {
+pub(crate) fn parsed(json: &str) -> Value {
     match serde_json::from_str(json) {
         Ok(value) => value,
         Err(_) if json == "undefined" => Value::Null,

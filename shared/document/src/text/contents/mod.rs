@@ -30,10 +30,10 @@
 //! - `json`, `xml`, `words`: their conversion to JSON, markup and text.
 //! - `formats`: formats of letters, with a bound on their repetition.
 
-mod formats;
-mod json;
-mod tree;
-mod words;
+pub(crate) mod formats;
+pub(crate) mod json;
+pub(crate) mod tree;
+pub(crate) mod words;
 mod xml;
 
 use formats::ByteBudget;

@@ -6,31 +6,36 @@ use shared::protocol::lib0::{BadEncoding, Reader};
 
 use crate::guard::Lists;
 use crate::update::content::{self, UNSAID};
-use crate::update::walk::{Block, Parent, Update};
+use crate::update::walk::{Block, Id, Parent, Update};
+
+/// First byte of a string in lib0's encoding of values.
+const ANY_STRING: u8 = 119;
 
 /// Reads shared types.
-pub(super) struct Tree<'l, 'a> {
+pub(crate) struct Tree<'l, 'a> {
     lists: &'l Lists<'a>,
-    pub(super) items: crate::guard::Items<'l, 'a>,
+    pub(crate) items: crate::guard::Items<'l, 'a>,
     bytes: &'a [u8],
 }
 
 /// A shared type.
 #[derive(Debug, Default)]
-pub(super) struct Node<'a> {
+pub(crate) struct Node<'a> {
+    /// The edit that made the type. A root type has none.
+    pub(crate) id: Option<Id>,
     /// Number of the type in the encoding.
-    pub(super) kind: u8,
+    pub(crate) kind: u8,
     /// The name of an XML element or hook.
-    pub(super) name: &'a str,
+    pub(crate) name: &'a str,
     /// Children, in order.
-    pub(super) children: Vec<Item<'a>>,
+    pub(crate) children: Vec<Item<'a>>,
     /// Keys and their values.
-    pub(super) attributes: Vec<(&'a str, Item<'a>)>,
+    pub(crate) attributes: Vec<(&'a str, Item<'a>)>,
 }
 
 /// An item of a list, or the value of a key.
 #[derive(Debug)]
-pub(super) enum Item<'a> {
+pub(crate) enum Item<'a> {
     /// A run of characters.
     Letters(Cow<'a, str>),
     /// A format for the characters that follow: name and JSON value.
@@ -44,14 +49,32 @@ pub(super) enum Item<'a> {
     Type(Node<'a>),
 }
 
-impl Node<'_> {
+impl<'a> Node<'a> {
+    /// Returns the children that are shared types.
+    pub(crate) fn types(&self) -> impl Iterator<Item = &Node<'a>> {
+        self.children.iter().filter_map(|item| if let Item::Type(node) = item { Some(node) } else { None })
+    }
+
+    /// Returns the value of a key, if it is a string.
+    pub(crate) fn string(&self, key: &str) -> Option<&'a str> {
+        match self.attributes.iter().find(|(name, _)| *name == key)? {
+            (_, Item::Value([ANY_STRING, string @ ..])) => Reader::new(string).text().ok(),
+            _ => None,
+        }
+    }
+
+    /// Returns the type of a node that Lexical wrote, such as `paragraph`.
+    pub(crate) fn lexical_type(&self) -> Option<&'a str> {
+        self.string("__type")
+    }
+
     /// Returns true if it has no content.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.children.is_empty() && self.attributes.is_empty()
     }
 
     /// Returns true if it has characters, formats or embedded values as children.
-    pub(super) fn has_letters(&self) -> bool {
+    pub(crate) fn has_letters(&self) -> bool {
         let is_letters =
             |item: &Item<'_>| matches!(item, Item::Letters(_) | Item::Format(..) | Item::Embed(_));
         self.children.iter().any(is_letters)
@@ -60,13 +83,13 @@ impl Node<'_> {
 
 impl<'l, 'a> Tree<'l, 'a> {
     /// Makes a reader of types. `bytes` are the bytes from which the lists were read.
-    pub(super) fn new(lists: &'l Lists<'a>, bytes: &'a [u8]) -> Tree<'l, 'a> {
+    pub(crate) fn new(lists: &'l Lists<'a>, bytes: &'a [u8]) -> Tree<'l, 'a> {
         Tree { lists, items: lists.items(), bytes }
     }
 
     /// Returns a root type with all its content. Types are nested at most
     /// [`shared::limits::UPDATE_NESTING_MAX`] levels deep.
-    pub(super) fn root(&self, name: &'a str) -> Node<'a> {
+    pub(crate) fn root(&self, name: &'a str) -> Node<'a> {
         self.node(Parent::Root(name), UNSAID, "")
     }
 
@@ -81,7 +104,8 @@ impl<'l, 'a> Tree<'l, 'a> {
             Some((key, values.pop()?))
         };
         let attributes = self.lists.keys(parent).filter_map(value).collect();
-        Node { kind, name, children, attributes }
+        let id = if let Parent::Type(id) = parent { Some(id) } else { None };
+        Node { id, kind, name, children, attributes }
     }
 
     /// Appends the content of a block.

@@ -6,8 +6,11 @@ use crate::update::content::{ARRAY, MAP, XML_TEXT};
 /// Names of elements that break a line inside a paragraph.
 const LINE_BREAKS: [&str; 4] = ["hardBreak", "hard_break", "br", "linebreak"];
 
+/// Lexical's elements that stand inside a line.
+pub(crate) const LEXICAL_INLINE: [&str; 4] = ["link", "autolink", "mark", "overflow"];
+
 /// Returns the text of a type. Maps and arrays add only the texts and XML inside them.
-pub(super) fn of(node: &Node<'_>) -> String {
+pub(crate) fn of(node: &Node<'_>) -> String {
     if is_line(node) {
         return line(node);
     }
@@ -28,6 +31,14 @@ pub(super) fn of(node: &Node<'_>) -> String {
 
 /// Returns true if its children form one line: characters, or the texts of a paragraph.
 fn is_line(node: &Node<'_>) -> bool {
+    // Lexical writes blocks as XML texts too, so only the types of its nodes tell blocks from lines.
+    if node.types().any(|child| child.kind != MAP && child.lexical_type().is_some()) {
+        let is_inline = |kind| kind == "linebreak" || LEXICAL_INLINE.contains(&kind);
+        return node.has_letters() || node.types().filter_map(Node::lexical_type).any(is_inline);
+    }
+    if node.kind == XML_TEXT && node.lexical_type().is_some() {
+        return true;
+    }
     let is_text = |item: &Item<'_>| matches!(item, Item::Type(Node { kind: XML_TEXT, .. }));
     node.has_letters() || (node.kind != XML_TEXT && node.children.iter().any(is_text))
 }
@@ -43,6 +54,11 @@ fn line(node: &Node<'_>) -> String {
         match item {
             Item::Letters(letters) => out.push_str(letters),
             Item::Type(node) if LINE_BREAKS.contains(&node.name) => out.push('\n'),
+            Item::Type(node) if node.lexical_type() == Some("linebreak") => out.push('\n'),
+            Item::Type(node) if node.lexical_type() == Some("list") => {
+                out.push('\n');
+                out.push_str(&of(node));
+            }
             Item::Type(node) => out.push_str(&of(node)),
             _ => {}
         }

@@ -1,0 +1,346 @@
+//! Tests with documents of the real editors. `fixtures/rich/editors.mjs` made them, and lets the editors load
+//! the files that these tests write to the folder `RICH_OUT`.
+
+use serde_json::{Value, json};
+use shared::limits::{MESSAGE_BYTES_MAX, UPDATE_NESTING_MAX};
+
+use super::encode::New;
+use super::*;
+use crate::{Applied, TextDocument, text};
+
+const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
+const BLOCKNOTE: &str = include_str!("../../fixtures/rich/blocknote.json");
+const LEXICAL: &str = include_str!("../../fixtures/rich/lexical.json");
+const LEXICAL_LINES: &str = include_str!("../../fixtures/rich/lexical-lines.json");
+
+fn load(fixture: &str) -> (TextDocument, Value) {
+    let fixture: Value = serde_json::from_str(fixture).unwrap();
+    let hex = fixture["hex"].as_str().unwrap();
+    let bytes: Vec<u8> =
+        (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect();
+    (TextDocument::load(7, &bytes).unwrap(), fixture)
+}
+
+fn doc(text: &TextDocument) -> Node {
+    read(text.document()).unwrap().unwrap()
+}
+
+fn node(json: Value) -> Node {
+    serde_json::from_value(json).unwrap()
+}
+
+fn block(kind: &str, content: impl IntoIterator<Item = Value>) -> Value {
+    json!({ "type": kind, "content": Value::from_iter(content) })
+}
+
+fn run(text: &str, marks: &[&str]) -> Value {
+    let marks = Value::from_iter(marks.iter().map(|mark| json!({ "type": mark })));
+    json!({ "type": "text", "text": text, "marks": marks })
+}
+
+fn paragraph(text: &str) -> Value {
+    block("paragraph", [run(text, &[])])
+}
+
+fn link(text: &str, href: &str) -> Value {
+    json!({ "type": "text", "text": text, "marks": [{ "type": "link", "attrs": { "href": href } }] })
+}
+
+fn keep(name: &str, bytes: impl AsRef<[u8]>) {
+    if let Some(folder) = std::env::var_os("RICH_OUT") {
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(std::path::Path::new(&folder).join(name), bytes).unwrap();
+    }
+}
+
+/// Appends, and checks that a peer accepts the update and reads the same.
+fn append(name: &str, text: &mut TextDocument, content: &Node) -> Node {
+    let before = text.document().snapshot().unwrap();
+    let update = text.append_rich(content).unwrap().unwrap();
+    let mut peer = Document::load(Kind::Text, 8, &before).unwrap();
+    assert_eq!(peer.accept(&update), Ok(Applied::New));
+    assert_eq!(read(&peer).unwrap(), Some(doc(text)));
+    assert!(!text.document().is_impersonated());
+    keep(&format!("{name}.before"), before);
+    keep(&format!("{name}.update"), update);
+    keep(&format!("{name}.json"), serde_json::to_vec(&doc(text)).unwrap());
+    doc(text)
+}
+
+/// Returns a document whose root holds these types.
+fn written(root: &str, children: &[New]) -> TextDocument {
+    let update = encode::update(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
+    TextDocument::load(7, &update).unwrap()
+}
+
+fn shared(kind: u8, name: &str, children: Vec<New>) -> New {
+    let attributes =
+        if kind == XML_TEXT && !name.is_empty() { vec![("__type".into(), name.into())] } else { vec![] };
+    New::Type { kind, name: name.into(), attributes, children }
+}
+
+#[test]
+fn tiptap_and_blocknote_read_as_y_prosemirror_reads_them() {
+    for fixture in [TIPTAP, BLOCKNOTE] {
+        let (text, fixture) = load(fixture);
+        assert_eq!(serde_json::to_value(doc(&text)).unwrap(), fixture["json"]);
+    }
+}
+
+#[test]
+fn paragraphs_and_line_breaks_of_lexical_are_lines() {
+    let plain = |fixture| text::plain(load(fixture).0.document()).unwrap();
+    assert_eq!(plain(LEXICAL_LINES), "First bold\nSecond\nline");
+    assert_eq!(plain(LEXICAL), "Plan\nBuy milk\tshop.\none\nthree\ntwo\ndone\nsaid\na < b\nc\n\na\nb\n1\n2");
+}
+
+#[test]
+fn tiptap_reads_as_html() {
+    let html = "<h2>Plan</h2><p>Buy <strong>milk<em> &amp; </em></strong><code>&lt;tea&gt;</code><br>\
+        <a href=\"https://example.com/a?b=1&amp;c=2\">shop 🍵</a></p><p></p>\
+        <ul><li><p>one</p><ol start=\"3\"><li><p>three</p></li></ol></li></ul>\
+        <ul><li><input type=\"checkbox\" disabled checked><p>done</p></li></ul>\
+        <blockquote><p>said</p></blockquote><pre><code class=\"language-rust\">a &lt; b\nc</code></pre><hr>\
+        <p><img src=\"https://example.com/a.png\" alt=\"A cup\"></p>\
+        <table><tr><th><p>a</p></th><th><p>b</p></th></tr>\
+        <tr><td><p>1|2</p></td><td><p>3</p></td></tr></table>";
+    assert_eq!(doc(&load(TIPTAP).0).to_html(), html);
+}
+
+#[test]
+fn all_dialects_read_as_markdown() {
+    let markdown = |fixture| doc(&load(fixture).0).to_markdown();
+    let shop = "(https://example.com/a?b=1&c=2)";
+    let middle = "> said\n\n```rust\na < b\nc\n```\n\n";
+    let image = "---\n\n![A cup](https://example.com/a.png)\n\n";
+    let head = "| a | b |\n| --- | --- |\n";
+    let tiptap = format!(
+        "## Plan\n\nBuy **milk _\\&_** `<tea>`\\\n[shop 🍵]{shop}\n\n- one\n\n  3. three\n\n* [x] done\n\n\
+         {middle}{image}{head}| 1\\|2 | 3 |\n"
+    );
+    assert_eq!(markdown(TIPTAP), tiptap);
+    let blocknote = format!(
+        "## Plan\n\nBuy **milk**\\\n[shop]{shop}\n\nunder\n\n- one\n\n  3. three\n- two\n- [x] done\n\n\
+         {middle}{image}Tea\n\n{head}| 1 | 2 |\n"
+    );
+    assert_eq!(markdown(BLOCKNOTE), blocknote);
+    let lexical = format!(
+        "## Plan\n\nBuy _**milk**_&#9;[shop]{shop}.\n\n- one\n\n  3. three\n- two\n\n* [x] done\n\n\
+         {middle}---\n\n{head}| 1 | 2 |\n"
+    );
+    assert_eq!(markdown(LEXICAL), lexical);
+}
+
+#[test]
+fn tiptap_and_lexical_take_what_they_read_as() {
+    for (name, fixture) in [("tiptap", TIPTAP), ("lexical", LEXICAL)] {
+        let mut text = load(fixture).0;
+        let once = doc(&text);
+        assert_eq!(append(name, &mut text, &once).children(), [once.children(), once.children()].concat());
+    }
+}
+
+#[test]
+fn an_empty_document_becomes_one_of_tiptap() {
+    let (mut text, content) = (TextDocument::new(7).unwrap(), doc(&load(TIPTAP).0));
+    text.set_meta("title", "Plan").unwrap();
+    assert_eq!(read(text.document()), Ok(None));
+    assert_eq!(text.append_rich(&node(json!({ "type": "doc" }))), Ok(None));
+    assert_eq!(append("empty", &mut text, &content), content);
+    assert!(text::contents(text.document()).unwrap().unwrap().types().contains_key("default"));
+}
+
+#[test]
+fn blocknote_takes_its_own_blocks_and_those_of_tiptap_with_new_ids() {
+    let mut text = load(BLOCKNOTE).0;
+    let (own, tiptap) = (doc(&text), doc(&load(TIPTAP).0));
+    let after =
+        append("blocknote", &mut text, &Node::new("doc", [own.children(), tiptap.children()].concat()));
+    assert_eq!(after.children().len(), 1, "one blockGroup holds all");
+    let joined_lists = tiptap.to_html().replace("</ul><ul>", "");
+    assert_eq!(after.to_html(), own.to_html().repeat(2) + &joined_lists);
+    text.append_rich(&node(paragraph("again"))).unwrap();
+    let after = doc(&text);
+    let ids: Vec<_> = after
+        .descendants()
+        .filter(|node| node.kind == "blockContainer")
+        .map(|node| node.attr("id").as_str().unwrap())
+        .collect();
+    assert_eq!(ids.iter().collect::<std::collections::HashSet<_>>().len(), ids.len());
+}
+
+#[test]
+fn appends_go_after_deleted_blocks_and_merge_with_those_of_others() {
+    let mut ours = written("root", &[shared(XML_TEXT, "paragraph", vec![])]);
+    // No blocks; one client; id 1; one range: the paragraph.
+    ours.apply(&[&[0, 1, 1, 1, 0, 1]]);
+    let mut theirs = TextDocument::load(8, &ours.document().snapshot().unwrap()).unwrap();
+    let a = ours.append_rich(&node(paragraph("a"))).unwrap().unwrap();
+    let b = theirs.append_rich(&node(paragraph("b"))).unwrap().unwrap();
+    ours.apply(&[&b]);
+    theirs.apply(&[&a]);
+    ours.append_rich(&node(paragraph("c"))).unwrap();
+    assert_eq!((&*doc(&ours).to_markdown(), &*doc(&theirs).to_markdown()), ("a\n\nb\n\nc\n", "a\n\nb\n"));
+    assert!(!text::contents(ours.document()).unwrap().unwrap().types().contains_key("default"));
+}
+
+#[test]
+fn a_plain_text_is_no_rich_text_but_a_fragment_named_content_is() {
+    let mut text = TextDocument::new(7).unwrap();
+    text.splice(0, 0, "letters", 0).unwrap();
+    assert_eq!(read(text.document()), Ok(None));
+    assert_eq!(text.append_rich(&node(paragraph("a"))), Err(RichTextError::NotRichText));
+    let mut text = written("content", &[shared(XML_ELEMENT, "callout", vec![])]);
+    text.append_rich(&node(block("doc", [json!({ "type": "callout" }), paragraph("a")]))).unwrap();
+    assert_eq!((doc(&text).children().len(), text.visible().len()), (3, 3));
+}
+
+#[test]
+fn content_that_an_editor_would_delete_is_refused_with_its_place() {
+    let deep = (0..schema::DEPTH_MAX).fold(paragraph("a"), |inner, _| block("blockquote", [inner]));
+    let too_deep = "/content/0".repeat(schema::DEPTH_MAX);
+    let in_task = "/content/0/content/1/type";
+    let cases = [
+        (TIPTAP, block("doc", [paragraph("a"), json!({ "type": "callout" })]), "/content/1/type"),
+        (TIPTAP, run("a", &[]), "/type"),
+        (TIPTAP, paragraph(""), "/content/0/text"),
+        (TIPTAP, block("paragraph", [run("a", &["blink"])]), "/content/0/marks/0/type"),
+        (TIPTAP, block("paragraph", [run("a", &["link"])]), "/content/0/marks/0/attrs/href"),
+        (TIPTAP, block("codeBlock", [run("a", &["bold"])]), "/content/0/marks"),
+        (TIPTAP, block("bulletList", [block("listItem", [])]), "/content/0/content"),
+        (TIPTAP, json!({ "type": "heading", "attrs": { "level": 7 } }), "/attrs/level"),
+        (TIPTAP, block("taskList", [block("taskItem", [paragraph("a"), block("heading", [])])]), in_task),
+        (BLOCKNOTE, block("table", [block("tableRow", [])]), "/content/0/content"),
+        (TIPTAP, deep, &too_deep),
+        (TIPTAP, block("doc", vec![paragraph("a"); schema::NODES_MAX / 2]), ""),
+        (TIPTAP, paragraph(&"a".repeat(MESSAGE_BYTES_MAX)), ""),
+        (BLOCKNOTE, block("blockquote", [block("heading", [])]), "/content/0/type"),
+        (BLOCKNOTE, block("blockContainer", [paragraph("a"), paragraph("b")]), "/content/1/type"),
+        (LEXICAL, json!({ "type": "image", "attrs": { "src": "a.png" } }), "/type"),
+    ];
+    for (fixture, content, pointer) in cases {
+        let mut text = load(fixture).0;
+        let before = text.document().snapshot().unwrap();
+        let error = text.append_rich(&node(content)).unwrap_err();
+        assert_eq!(error.pointer(), pointer, "{error}");
+        assert_eq!(text.document().snapshot().unwrap(), before);
+        text.append_rich(&node(paragraph("still works"))).unwrap();
+    }
+    assert!(serde_json::from_value::<Node>(json!({ "type": "doc", "children": [] })).is_err());
+}
+
+#[test]
+fn the_document_chooses_no_tag_and_no_script() {
+    for href in
+        ["javascript:alert(1)", " JaVa\tScript:a", "\u{1}javascript:a", "data:text/html,a", "vbscript:a"]
+    {
+        let image = json!({ "type": "image", "attrs": { "src": href, "alt": "b", "onerror": "c" } });
+        let content = node(block("script", [link("a", href), image]));
+        assert_eq!((&*content.to_html(), &*content.to_markdown()), ("<p>ab</p>", "ab\n"));
+    }
+    let content = node(link("a", "javascript&colon;a\"()"));
+    assert_eq!(content.to_html(), "<p><a href=\"javascript&amp;colon;a&quot;()\">a</a></p>");
+    assert_eq!(content.to_markdown(), "[a](javascript&amp;colon;a%22%28%29)\n");
+    let code =
+        json!({ "type": "codeBlock", "attrs": { "language": "\"><b" }, "content": [run("```\r<b>", &[])] });
+    assert_eq!(node(block("blockquote", [code])).to_markdown(), "> ````\n> ```\n> <b>\n> ````\n");
+}
+
+#[test]
+fn text_that_looks_like_markdown_is_escaped() {
+    let markdown = |runs: &[Value]| node(block("paragraph", runs.to_vec())).to_markdown();
+    assert_eq!(markdown(&[run("1. a\n- *b*\n  <c>\n", &[])]), "1\\. a\\\n\\- \\*b\\*\\\n&#32; \\<c><br>\n");
+    assert_eq!(
+        markdown(&[run("Note: ", &["bold"]), run("a!", &[]), link("b", "c")]),
+        "**Note:** a\\![b](c)\n"
+    );
+    assert_eq!(markdown(&[run("a", &[]), run("(b)", &["bold"])]), "a<strong>(b)</strong>\n");
+}
+
+/// Writes random texts in all kinds of blocks. `editors.mjs` parses them back with markdown-it.
+#[test]
+fn markdown_of_random_texts_has_no_raw_angle_bracket() {
+    let bits = [
+        "a", "é", "1", "1.", " ", " ", "  ", "\t", "\n", "\r", "\u{a0}", "*", "_", "~", "`", "\\", "|", "#",
+        "-", "+", "=", ">", "<b>", "[", "]:", "(", ")", "!", "&amp;", ":", "🍵", "“",
+    ];
+    let mut seed = 1u64;
+    let mut below = |bound: usize| {
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (seed >> 33) as usize % bound
+    };
+    let mut cases = Vec::new();
+    for _ in 0..5_000 {
+        let (mut runs, mut letters) = (Vec::new(), Vec::new());
+        for _ in 0..=below(5) {
+            let text: String = (0..=below(3)).map(|_| bits[below(bits.len())]).collect();
+            let marks: Vec<_> =
+                ["bold", "italic", "strike", "code"].into_iter().filter(|_| below(3) == 0).collect();
+            let styles: String =
+                marks.iter().filter(|mark| **mark != "code").map(|mark| &mark[..1]).collect();
+            letters
+                .extend(text.chars().map(|c| format!("{c}{}", if " \n".contains(c) { "" } else { &styles })));
+            let mut run = run(&text, &marks);
+            if below(4) == 0 {
+                run["marks"]
+                    .as_array_mut()
+                    .unwrap()
+                    .push(json!({ "type": "link", "attrs": { "href": "a|(b" } }));
+            }
+            runs.push(run);
+        }
+        let line = block("paragraph", runs.clone());
+        let list = |inner| block("bulletList", [block("listItem", [block("paragraph", []), inner])]);
+        let content = match below(5) {
+            0 => block("heading", runs),
+            1 => block("table", [block("tableRow", [block("tableCell", [line])])]),
+            2 => block("blockquote", [block("orderedList", [block("listItem", [line])])]),
+            3 => list(list(line)),
+            _ => line,
+        };
+        let source = node(content).to_markdown();
+        assert!(source.contains('`') || !source.replace("\\<", "").contains("<b>"), "{source}");
+        if letters.iter().any(|letter| letter != "\n") {
+            cases.push(json!({ "source": source, "letters": letters }));
+        }
+    }
+    keep("markdown.json", Value::from(cases).to_string());
+}
+
+#[test]
+fn the_deepest_documents_need_half_of_a_threads_stack() {
+    let kinds = [(XML_ELEMENT, "blockquote"), (XML_ELEMENT, "bulletList"), (XML_ELEMENT, "table")];
+    let kinds = kinds.into_iter().chain([
+        (XML_TEXT, "quote"),
+        (XML_TEXT, "list"),
+        (XML_TEXT, "listitem"),
+        (XML_TEXT, "link"),
+    ]);
+    for (kind, name) in kinds {
+        let test = move || {
+            let letters = shared(XML_TEXT, "", vec![New::Letters("deep".into())]);
+            let nested = (1..UPDATE_NESTING_MAX).fold(letters, |inner, _| shared(kind, name, vec![inner]));
+            let mut text = written("any", &[nested]);
+            let doc = doc(&text);
+            let all = [doc.to_html(), doc.to_markdown(), serde_json::to_string(&doc).unwrap()];
+            assert!(all.iter().all(|written| written.contains("deep")), "{name}");
+            text.append_rich(&node(paragraph("a"))).unwrap();
+        };
+        std::thread::Builder::new().stack_size(1024 * 1024).spawn(test).unwrap().join().unwrap();
+    }
+}
+
+#[test]
+fn long_marks_are_not_repeated_without_end() {
+    let href = "a".repeat(100_000);
+    let mut items = vec![New::Format("link--AbCd+/12".into(), json!({ "href": href }))];
+    for _ in 0..5_000 {
+        items.extend([New::Format("bold".into(), json!({})), New::Letters("b".into())]);
+    }
+    let doc =
+        doc(&written("default", &[shared(XML_ELEMENT, "paragraph", vec![shared(XML_TEXT, "", items)])]));
+    assert_eq!((doc.letters().len(), &*doc.children()[0].children()[0].marks[0].kind), (5_000, "link"));
+    assert!(serde_json::to_string(&doc).unwrap().len() < 2 * MARK_BYTES_MIN);
+    let lines = node(link(&"b\n".repeat(5_000), &href));
+    assert!(lines.to_html().len() + lines.to_markdown().len() < 3 * href.len());
+}
