@@ -96,7 +96,7 @@ pub async fn run_until(
         None => None,
     };
     let mut is_new = false;
-    let keys = Keys::open(&settings.rights, |_| is_new = true)?;
+    let keys = Keys::open(&settings.rights, |_| is_new = true).await?;
     let mut stop = pin!(stop);
     let client = tokio::select! {
         biased;
@@ -124,6 +124,7 @@ pub async fn run_until(
         never = service.health.run() => match never {},
         never = revive(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
+        never = service.auth.refresh_keys() => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
         () = control::serve(programs, requests) => {}

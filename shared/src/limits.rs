@@ -211,6 +211,15 @@ pub const ROOMS_MAX: usize = 10_000;
 /// Most documents that one client opens through one WebSocket, as HocuspocusProvider can.
 pub const SOCKET_DOCUMENTS_MAX: usize = 100;
 
+/// Longest text of a stateless message of HocuspocusProvider, bytes.
+pub const STATELESS_BYTES_MAX: usize = 64 * 1024;
+
+/// Most stateless messages in a second from one client for one document. A faster client has to wait.
+pub const STATELESS_PER_SECOND_MAX: u32 = 100;
+
+/// Most stateless messages that such a client sends at once.
+pub const STATELESS_BURST_MAX: u32 = 100;
+
 /// Most WebSocket clients of one document.
 pub const ROOM_CLIENTS_MAX: usize = 2_000;
 
@@ -242,8 +251,8 @@ pub const ROOM_PUBLISHING_MAX: usize = 4_096;
 /// Most bytes of such edits. The last one may exceed this.
 pub const ROOM_PUBLISHING_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Most awareness messages of one document that wait for the reply to their publishing. Further ones are
-/// dropped.
+/// Most awareness and stateless messages of one document that wait for the reply to their publishing. Further
+/// ones are dropped.
 pub const ROOM_PRESENCE_PUBLISHING_MAX: usize = 4_096;
 
 /// Most bytes of such messages. The last one may exceed this.
@@ -266,6 +275,9 @@ pub const TOKEN_BYTES_MAX: usize = 4 * 1024;
 
 /// Shortest secret that signs tokens, bytes: the length of its hash (RFC 7518, 3.2).
 pub const TOKEN_SECRET_BYTES_MIN: usize = 32;
+
+/// Longest set of public keys (JWKS), bytes. That is room for some hundred keys.
+pub const JWKS_BYTES_MAX: usize = 256 * 1024;
 
 /// Longest name or id of a person in a token, bytes.
 pub const PERSON_BYTES_MAX: usize = 200;

@@ -114,7 +114,7 @@ impl Authorization {
     }
 
     /// Time until the token ends. It is measured anew each time, because somebody may set the clock.
-    fn time_left(&self) -> Duration {
+    pub fn time_left(&self) -> Duration {
         let end_ms = self.claims.expires.map_or(u64::MAX, |expires| expires.saturating_mul(1_000));
         Duration::from_millis(end_ms.saturating_sub(now_ms()))
     }

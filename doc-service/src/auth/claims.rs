@@ -1,16 +1,6 @@
 //! The rights that a token gives: what it is for, the role, the person, and the end.
 //!
-//! A token is a JWT with these claims:
-//!
-//! | claim | meaning |
-//! |---|---|
-//! | `document`, `workspace` or `everything` | exactly one of them: an id, a name, or `true` |
-//! | `role` | `read`, `write` or `admin` |
-//! | `name` | the name that others see (optional) |
-//! | `sub` | a stable id of the person (optional) |
-//! | `exp`, `nbf` | end and beginning, Unix seconds (optional) |
-//! | `aud` | if there is one, it must contain `rustidocs` |
-//! | `link`, `jti` | `true`, and the id of a [link](super::links) |
+//! A token is a JWT. SECURITY.md has the table of its claims.
 //!
 //! A token for a workspace is for the documents that are listed there. It can create documents, but the
 //! service chooses their ids.
@@ -18,24 +8,15 @@
 pub use rustidocs_document::people::Role;
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
-use shared::names::DocumentId;
+
+use super::scope::Pattern;
+pub use super::scope::Scope;
 
 /// The claims of a token, as JSON.
 pub type RawClaims = Map<String, Value>;
 
 /// Difference between the clocks of two computers that does not matter for `nbf`, seconds.
 const CLOCK_SKEW_S: u64 = 60;
-
-/// The documents that a right is for.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Scope {
-    /// All documents, and the service itself.
-    Everything,
-    /// The documents of one workspace.
-    Workspace(String),
-    /// One document.
-    Document(DocumentId),
-}
 
 /// The person behind a token, as far as the token tells.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -145,6 +126,7 @@ impl Claims {
             Scope::Everything => ("everything", json!(true)),
             Scope::Workspace(workspace) => ("workspace", json!(workspace)),
             Scope::Document(id) => ("document", json!(id.as_str())),
+            Scope::Documents(patterns) => ("documents", patterns.iter().map(Pattern::to_string).collect()),
         };
         raw_claims.insert(name.to_owned(), value);
         raw_claims.insert("role".to_owned(), json!(self.role));
@@ -170,14 +152,23 @@ fn scope(raw_claims: &RawClaims) -> Result<Scope, BadToken> {
         Some(Value::Bool(true)) => true,
         Some(_) => return Err(BadToken::Claim("everything is not true")),
     };
-    match (document, workspace, everything) {
-        (Some(id), None, false) => {
+    match (document, patterns(raw_claims)?, workspace, everything) {
+        (Some(id), None, None, false) => {
             Ok(Scope::Document(id.parse().map_err(|_| BadToken::Claim("document is no id"))?))
         }
-        (None, Some(workspace), false) if !workspace.is_empty() => Ok(Scope::Workspace(workspace)),
-        (None, None, true) => Ok(Scope::Everything),
-        _ => Err(BadToken::Claim("it needs exactly one of document, workspace and everything")),
+        (None, Some(patterns), None, false) => Ok(Scope::Documents(patterns)),
+        (None, None, Some(workspace), false) if !workspace.is_empty() => Ok(Scope::Workspace(workspace)),
+        (None, None, None, true) => Ok(Scope::Everything),
+        _ => Err(BadToken::Claim("it needs exactly one of document, documents, workspace and everything")),
     }
+}
+
+/// Reads the claim `documents`. The length of a token bounds the list.
+fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, BadToken> {
+    let Some(list) = raw_claims.get("documents").filter(|list| !list.is_null()) else { return Ok(None) };
+    let pattern = |entry: &Value| entry.as_str()?.parse().ok();
+    let patterns = list.as_array().and_then(|list| list.iter().map(pattern).collect::<Option<_>>());
+    patterns.map(Some).ok_or(BadToken::Claim("documents is no list of ids and prefixes such as project/*"))
 }
 
 fn text(raw_claims: &RawClaims, name: &str, otherwise: &'static str) -> Result<Option<String>, BadToken> {

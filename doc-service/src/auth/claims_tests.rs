@@ -20,7 +20,9 @@ fn what_is_written_is_read_again() {
     let plain = Claims { identity: Some(Identity::default()), expires: None, link: None, ..link.clone() };
     let workspace = Claims { scope: Scope::Workspace("team".into()), ..plain.clone() };
     let everything = Claims { scope: Scope::Everything, ..plain.clone() };
-    for claims in [link, plain, workspace, everything] {
+    let patterns = ["notes", "project/*"].map(|pattern| pattern.parse().unwrap());
+    let documents = Claims { scope: Scope::Documents(patterns.into()), ..plain.clone() };
+    for claims in [link, plain, workspace, everything, documents] {
         assert_eq!(Claims::read(&claims.raw_claims(), NOW_S), Ok(claims));
     }
 }
@@ -43,6 +45,10 @@ fn missing_wrong_and_double_claims_are_named() {
         (json!({ "role": "read", "workspace": "" }), "exactly one"),
         (json!({ "role": "read", "document": "a{b" }), "no id"),
         (json!({ "role": "read", "document": 7 }), "document is no text"),
+        (json!({ "role": "read", "document": "a", "documents": ["b"] }), "exactly one"),
+        (json!({ "role": "read", "documents": "a" }), "no list"),
+        (json!({ "role": "read", "documents": ["a", "b*"] }), "no list"),
+        (json!({ "documents": ["a"], "role": "read", "link": true, "jti": "1" }), "not for a document"),
         (json!({ "document": "a" }), "no role"),
         (json!({ "document": "a", "role": "owner" }), "role is not"),
         (json!({ "document": "a", "role": ["admin"] }), "role is no text"),

@@ -9,6 +9,7 @@ use url::Url;
 use super::claims::{Claims, Identity, Scope, is_person};
 use super::gate::now_s;
 use super::keys::Keys;
+use super::scope::Pattern;
 use super::{Role, address, lifetime};
 
 /// The command line of `token`. The comments are its help.
@@ -18,6 +19,9 @@ pub struct TokenFlags {
     /// The document that the token is for
     #[arg(long, group = "scope", value_name = "ID")]
     document: Option<DocumentId>,
+    /// A document, or a prefix such as 'project/*'. Repeat it for a list
+    #[arg(long, group = "scope", value_name = "PATTERN")]
+    documents: Vec<Pattern>,
     /// All documents of a workspace
     #[arg(long, group = "scope", value_name = "NAME")]
     workspace: Option<String>,
@@ -49,9 +53,10 @@ pub struct TokenFlags {
 /// # Errors
 /// The secret cannot be read. The text is one sentence for the terminal.
 pub fn run(flags: TokenFlags) -> Result<String, String> {
-    let TokenFlags { document, workspace, role, name, id, expires, secret_file, url, everything: _ } = flags;
+    let TokenFlags { document, documents, workspace, role, name, id, expires, secret_file, url, .. } = flags;
     let keys = Keys::of_secret_file(&secret_file).map_err(|error| error.to_string())?;
     let scope = document.clone().map(Scope::Document).or(workspace.map(Scope::Workspace));
+    let scope = scope.or((!documents.is_empty()).then_some(Scope::Documents(documents)));
     let claims = Claims {
         scope: scope.unwrap_or(Scope::Everything),
         role,

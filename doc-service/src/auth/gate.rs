@@ -1,5 +1,6 @@
 //! Every decision about rights: who may do what with which document.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use rustidocs_document::catalog::{Catalog, Found};
@@ -15,6 +16,7 @@ use super::claims::{BadToken, Claims, Role, Scope};
 use super::keys::Keys;
 use super::links::{Link, Links};
 use super::quota::Quotas;
+use super::scope;
 use crate::announce;
 use crate::outbox::CloseReason;
 
@@ -73,15 +75,28 @@ impl Auth {
         Auth { allowed_origins, links, quotas: Arc::default(), keys, client, catalog, changes }
     }
 
-    /// Returns the rights of whoever sent this token.
+    /// Returns the rights of whoever sent this token. If it names an unknown key, this waits until the
+    /// published keys were read again.
     ///
     /// # Errors
     ///
     /// [`Denied::Token`] if the service needs a token, and it is missing or fails [`Keys::check`].
-    pub fn enter(&self, token: Option<&str>) -> Result<Claims, Denied> {
+    pub async fn enter(&self, token: Option<&str>) -> Result<Claims, Denied> {
         let Some(keys) = &self.keys else { return Ok(Claims::of_everybody()) };
         let token = token.filter(|token| !token.is_empty()).ok_or(BadToken::Missing)?;
-        Ok(keys.check(token, now_s())?)
+        let checked = keys.check(token, now_s());
+        if matches!(checked, Err(BadToken::Algorithm | BadToken::Signature)) && keys.look_for(token).await {
+            return Ok(keys.check(token, now_s())?);
+        }
+        Ok(checked?)
+    }
+
+    /// Keeps the published keys up to date.
+    pub async fn refresh_keys(&self) -> Infallible {
+        match &self.keys {
+            Some(keys) => keys.refresh().await,
+            None => std::future::pending().await,
+        }
     }
 
     /// Checks that a token is no link that has been revoked.
@@ -108,16 +123,21 @@ impl Auth {
         }
         match (&claims.scope, &claims.link) {
             (Scope::Everything, _) => Ok(claims.role),
-            (Scope::Workspace(workspace), _) => match self.catalog.find(document).await? {
+            // A subdocument is in the workspace of its document, wherever it is listed itself.
+            (Scope::Workspace(workspace), _) => match self.catalog.find(&scope::outermost(document)).await? {
                 Found::Document(meta) if meta.workspace == *workspace => Ok(claims.role),
                 _ => Err(Denied::Elsewhere),
             },
-            (Scope::Document(own), _) if own != document => Err(Denied::Elsewhere),
-            (Scope::Document(_), None) => Ok(claims.role),
-            // The cluster knows the current role of a link.
-            (Scope::Document(_), Some(link)) => {
+            (Scope::Documents(patterns), _) if patterns.iter().any(|pattern| pattern.covers(document)) => {
+                Ok(claims.role)
+            }
+            (Scope::Document(own), None) if scope::belongs_to(document, own) => Ok(claims.role),
+            // The cluster knows the current role of a link. A link opens no subdocuments, because a guest
+            // could fill the disk with them.
+            (Scope::Document(own), Some(link)) if own == document => {
                 Ok(self.links.find(document, link).await?.ok_or(BadToken::Revoked)?.role)
             }
+            (Scope::Document(_) | Scope::Documents(_), _) => Err(Denied::Elsewhere),
         }
     }
 
@@ -165,11 +185,12 @@ impl Auth {
                 enough(claims.role, Role::Write)?;
                 if id.is_some() { Err(Denied::ChosenId) } else { Ok(Some(own.clone())) }
             }
-            Scope::Document(own) if id == Some(own.as_str()) && workspace.is_none() => {
-                self.allow(claims, own, Role::Write).await?;
+            Scope::Document(_) | Scope::Documents(_) if workspace.is_none() => {
+                let id = id.and_then(|id| id.parse().ok()).ok_or(Denied::Elsewhere)?;
+                self.allow(claims, &id, Role::Write).await?;
                 Ok(None)
             }
-            Scope::Workspace(_) | Scope::Document(_) => Err(Denied::Elsewhere),
+            Scope::Workspace(_) | Scope::Document(_) | Scope::Documents(_) => Err(Denied::Elsewhere),
         }
     }
 
@@ -189,7 +210,7 @@ impl Auth {
                 self.allow(claims, own, Role::Read).await?;
                 Ok(Listed::Document(own.clone()))
             }
-            Scope::Workspace(_) | Scope::Document(_) => Err(Denied::Elsewhere),
+            Scope::Workspace(_) | Scope::Document(_) | Scope::Documents(_) => Err(Denied::Elsewhere),
         }
     }
 
@@ -197,11 +218,11 @@ impl Auth {
     ///
     /// # Errors
     ///
-    /// [`Denied::Elsewhere`] if the token is for one document.
+    /// [`Denied::Elsewhere`] if the token names its documents.
     pub fn role_in_list(&self, claims: &Claims) -> Result<Role, Denied> {
         match claims.scope {
             Scope::Everything | Scope::Workspace(_) => Ok(claims.role),
-            Scope::Document(_) => Err(Denied::Elsewhere),
+            Scope::Document(_) | Scope::Documents(_) => Err(Denied::Elsewhere),
         }
     }
 

@@ -1,35 +1,34 @@
-//! The keys of tokens: the secret of this service, and the public key of a program that signs its own.
+//! The keys of tokens: the secret of this service, and the public keys of programs that sign their own.
 //!
 //! The secret is the text of its file without white space at the ends. A program that shares it can sign
 //! tokens too.
 
+use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
-use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode};
 use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
 use shared::rt::{fs, rng};
 
 use super::claims::{BadToken, Claims, RawClaims};
+use super::jwks::{Jwks, JwksSettings};
+use super::public_key::PublicKey;
 use super::signature;
 use crate::config::RightsSettings;
 
 /// The audience of tokens that name one.
-const AUDIENCE: &str = "rustidocs";
-
-/// Start of an Ed25519 public key in the DER form of RFC 8410. The 32 bytes of the key follow.
-const ED25519_DER: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
-/// Length of the key, bytes.
-const ED25519_BYTES: usize = 32;
+pub const AUDIENCE: &str = "rustidocs";
 
 /// The keys of a service.
 #[derive(Debug)]
 pub struct Keys {
     secret: Option<Secret>,
-    public: Option<DecodingKey>,
+    public: Option<PublicKey>,
+    jwks: Option<Jwks>,
 }
 
 #[derive(Debug)]
@@ -52,9 +51,16 @@ pub enum BadKey {
     /// The secret is short enough to be guessed.
     #[error("{}: a secret has at least {TOKEN_SECRET_BYTES_MIN} bytes", .0.display())]
     Short(PathBuf),
-    /// The file has no Ed25519 key.
-    #[error("{}: this is no Ed25519 public key; `openssl pkey -in PRIVATE -pubout` writes one", .0.display())]
+    /// The file has no key of a kind that is accepted.
+    #[error(
+        "{}: this is no public key (Ed25519, P-256, or RSA of 2048 bits or more); `openssl pkey -in PRIVATE \
+         -pubout` writes one",
+        .0.display()
+    )]
     Public(PathBuf),
+    /// The published keys cannot be read. The text gives the reason.
+    #[error("--jwks: {0}")]
+    Jwks(String),
 }
 
 impl Keys {
@@ -64,9 +70,9 @@ impl Keys {
     /// # Errors
     ///
     /// [`BadKey::File`] if a file cannot be read or made, [`BadKey::Short`] if the secret is too short,
-    /// [`BadKey::Public`] if the public key is not an Ed25519 key.
-    pub fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
-        if settings.secret_file.is_none() && settings.public_key.is_none() {
+    /// [`BadKey::Public`] if the public key cannot be used, [`BadKey::Jwks`] if no published key can.
+    pub async fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+        if settings.secret_file.is_none() && settings.public_key.is_none() && settings.jwks.is_none() {
             return Ok(None);
         }
         if let Some(path) = settings.secret_file.as_ref().filter(|path| is_missing(path)) {
@@ -75,9 +81,12 @@ impl Keys {
         }
         let mut keys = match &settings.secret_file {
             Some(path) => Keys::of_secret_file(path)?,
-            None => Keys { secret: None, public: None },
+            None => Keys { secret: None, public: None, jwks: None },
         };
         keys.public = settings.public_key.as_deref().map(public_key).transpose()?;
+        if let Some(jwks) = &settings.jwks {
+            keys.jwks = Some(Jwks::open(jwks.clone()).await.map_err(BadKey::Jwks)?);
+        }
         signature::install();
         Ok(Some(keys))
     }
@@ -100,7 +109,7 @@ impl Keys {
         match key().filter(|_| secret.len() >= TOKEN_SECRET_BYTES_MIN) {
             Some(secret) => {
                 signature::install();
-                Ok(Keys { secret: Some(secret), public: None })
+                Ok(Keys { secret: Some(secret), public: None, jwks: None })
             }
             None => Err(BadKey::Short(path.to_owned())),
         }
@@ -134,26 +143,65 @@ impl Keys {
             ErrorKind::Json(_) => BadToken::Algorithm,
             _ => BadToken::Malformed,
         })?;
-        let key = match head.alg {
-            Algorithm::HS256 => self.secret.as_ref().map(|secret| &secret.checks),
-            Algorithm::EdDSA => self.public.as_ref(),
-            _ => None,
-        };
         let mut validation = Validation::new(head.alg);
         // `Claims::read` checks the times, by the clock of `shared::rt`.
         validation.validate_exp = false;
         validation.required_spec_claims.clear();
         validation.set_audience(&[AUDIENCE]);
-        let checked = decode::<RawClaims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
-        let raw_claims = checked.map_err(|error| match error.kind() {
-            ErrorKind::InvalidSignature => BadToken::Signature,
-            ErrorKind::InvalidAudience | ErrorKind::InvalidClaimFormat(_) => {
-                BadToken::Claim("aud is not rustidocs")
+        let published = self.jwks.as_ref().and_then(|jwks| Some((jwks.key(&head)?, &jwks.settings)));
+        let key = match &published {
+            // These keys sign for other services too, so the token must say that it is for this one.
+            Some((key, JwksSettings { audience, issuer, .. })) => {
+                validation.set_audience(&[audience]);
+                validation.set_required_spec_claims(&["aud"]);
+                if let Some(issuer) = issuer {
+                    validation.set_issuer(&[issuer]);
+                    validation.set_required_spec_claims(&["aud", "iss"]);
+                }
+                Some(key)
             }
-            _ => BadToken::Malformed,
-        })?;
-        Claims::read(&raw_claims.claims, now_s)
+            None if head.alg == Algorithm::HS256 => self.secret.as_ref().map(|secret| &secret.checks),
+            None => {
+                self.public.as_ref().filter(|public| public.algorithm == head.alg).map(|public| &public.key)
+            }
+        };
+        let checked = decode::<RawClaims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
+        Claims::read(&checked.map_err(|error| refusal(error.kind()))?.claims, now_s)
     }
+
+    /// Reads the published keys again if the key of a token may have been added. Returns true if it is there
+    /// now.
+    pub(super) async fn look_for(&self, token: &str) -> bool {
+        let (Some(jwks), Ok(head)) = (&self.jwks, decode_header(token)) else { return false };
+        if matches!(head.alg, Algorithm::RS256 | Algorithm::ES256 | Algorithm::EdDSA)
+            && jwks.key(&head).is_none()
+        {
+            jwks.refreshed().await;
+        }
+        jwks.key(&head).is_some()
+    }
+
+    /// Keeps the published keys up to date.
+    pub(super) async fn refresh(&self) -> Infallible {
+        match &self.jwks {
+            Some(jwks) => jwks.refresh().await,
+            None => std::future::pending().await,
+        }
+    }
+}
+
+fn refusal(error: &ErrorKind) -> BadToken {
+    let claim = match error {
+        ErrorKind::InvalidSignature => return BadToken::Signature,
+        ErrorKind::InvalidAudience => "aud",
+        ErrorKind::InvalidIssuer => "iss",
+        ErrorKind::InvalidClaimFormat(claim) | ErrorKind::MissingRequiredClaim(claim) => claim.as_str(),
+        _ => return BadToken::Malformed,
+    };
+    BadToken::Claim(match claim {
+        "iss" => "iss is not the issuer that this service trusts",
+        _ => "aud does not name this service",
+    })
 }
 
 fn is_missing(path: &Path) -> bool {
@@ -166,16 +214,9 @@ fn make_secret(path: &Path) -> io::Result<()> {
     fs::create_private(path, format!("{}\n", URL_SAFE_NO_PAD.encode(bits)).as_bytes())
 }
 
-fn public_key(path: &Path) -> Result<DecodingKey, BadKey> {
+fn public_key(path: &Path) -> Result<PublicKey, BadKey> {
     let text = fs::read_to_string(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
-    let key = || {
-        let (_, rest) = text.split_once("-----BEGIN PUBLIC KEY-----")?;
-        let (body, _) = rest.split_once("-----END PUBLIC KEY-----")?;
-        let der = STANDARD.decode(body.split_whitespace().collect::<String>()).ok()?;
-        let key = der.strip_prefix(&ED25519_DER)?;
-        (key.len() == ED25519_BYTES).then(|| DecodingKey::from_ed_der(key))
-    };
-    key().ok_or_else(|| BadKey::Public(path.to_owned()))
+    PublicKey::of_pem(&text).ok_or_else(|| BadKey::Public(path.to_owned()))
 }
 
 #[cfg(test)]

@@ -1,13 +1,21 @@
 //! Tests tokens with forged heads, wrong keys and wrong algorithms.
 
+use base64::engine::general_purpose::STANDARD;
+use futures_util::FutureExt;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 use shared::testing::TempFolder;
 
 use super::*;
 use crate::auth::claims::{Identity, Role, Scope};
+use crate::auth::public_key::ED25519_DER;
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
+
+/// Reads keys. Only a JWKS would make that wait.
+fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+    Keys::open(settings, made).now_or_never().unwrap()
+}
 
 fn part(value: &Value) -> String {
     URL_SAFE_NO_PAD.encode(value.to_string())
@@ -31,12 +39,12 @@ fn keys() -> (Keys, Ed25519KeyPair, String) {
     let (secret, public) = (folder.path().join("secret"), folder.path().join("public.pem"));
     std::fs::write(&secret, format!("  {SECRET}\n")).unwrap();
     let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
-    let der = [&ED25519_DER, pair.public_key().as_ref()].concat();
+    let der = [ED25519_DER, pair.public_key().as_ref()].concat();
     let pem = format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", STANDARD.encode(der));
     std::fs::write(&public, &pem).unwrap();
     let settings =
         RightsSettings { secret_file: Some(secret), public_key: Some(public), ..RightsSettings::default() };
-    let keys = Keys::open(&settings, |_| panic!("the secret exists")).unwrap().unwrap();
+    let keys = open(&settings, |_| panic!("the secret exists")).unwrap().unwrap();
     (keys, pair, pem)
 }
 
@@ -89,7 +97,7 @@ fn forged_tokens_are_refused() {
         ("x".repeat(TOKEN_BYTES_MAX + 1), BadToken::Malformed),
         (
             token(&json!({ "alg": "HS256" }), &other, hs256(SECRET.as_bytes())),
-            BadToken::Claim("aud is not rustidocs"),
+            BadToken::Claim("aud does not name this service"),
         ),
     ] {
         assert_eq!(keys.check(&forged, 0), Err(why), "{forged}");
@@ -103,12 +111,12 @@ fn a_missing_secret_is_made_once_and_only_its_owner_reads_it() {
     let path = folder.path().join("secret");
     let settings = RightsSettings { secret_file: Some(path.clone()), ..RightsSettings::default() };
     let mut made = 0;
-    let first = Keys::open(&settings, |_| made += 1).unwrap().unwrap();
+    let first = open(&settings, |_| made += 1).unwrap().unwrap();
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
     let token = first.sign(&Claims { scope, role, identity, expires: None, link: None }).unwrap();
-    let again = Keys::open(&settings, |_| made += 1).unwrap().unwrap();
+    let again = open(&settings, |_| made += 1).unwrap().unwrap();
     assert!(again.check(&token, 0).is_ok());
     assert_eq!(made, 1);
 }
@@ -120,8 +128,8 @@ fn keys_that_are_none_are_refused_with_their_file() {
     std::fs::write(&path, "short\n").unwrap();
     let secret = RightsSettings { secret_file: Some(path.clone()), ..RightsSettings::default() };
     let public = RightsSettings { public_key: Some(path), ..RightsSettings::default() };
-    for (settings, words) in [(secret, "at least 32 bytes"), (public, "no Ed25519 public key")] {
-        let refused = Keys::open(&settings, |_| {}).unwrap_err().to_string();
+    for (settings, words) in [(secret, "at least 32 bytes"), (public, "no public key")] {
+        let refused = open(&settings, |_| {}).unwrap_err().to_string();
         assert!(refused.contains("/key: ") && refused.contains(words), "{refused}");
     }
 }

@@ -6,7 +6,9 @@
 //! # Layout
 //!
 //! - [`gate`]: the decisions: who may do what with which document.
-//! - [`claims`]: the rights in a token. [`keys`]: reads and signs tokens; `signature` computes signatures.
+//! - [`claims`]: the rights in a token. [`scope`]: its lists and prefixes of documents, and subdocuments.
+//! - [`keys`]: reads and signs tokens; `signature` computes signatures. `public_key`: the keys of other
+//!   programs. [`jwks`]: the keys that they publish.
 //! - [`links`]: links to documents, in the cluster. [`authorization`]: the right of an open connection.
 //! - [`allowed_origins`]: origins and hosts that may use the service. [`quota`]: what one person may use at
 //!   the same time. [`places`]: places for long work, which everybody shares.
@@ -20,11 +22,14 @@ pub mod claims;
 pub mod command;
 pub mod first_link;
 pub mod gate;
+pub mod jwks;
 pub mod keys;
 pub mod lifetime;
 pub mod links;
 pub mod places;
+mod public_key;
 pub mod quota;
+pub mod scope;
 mod signature;
 
 pub use authorization::Authorization;

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::BadSettings;
 use crate::auth::allowed_origins::{self, AllowedOrigins};
+use crate::auth::jwks::JwksSettings;
+use crate::auth::keys::AUDIENCE;
 
 /// File of the secret in the folder of the documents.
 pub const SECRET_FILE: &str = "secret";
@@ -16,9 +18,18 @@ pub struct RightsFlags {
     /// machines reach the service. Default with --data, and without --public-key: DIR/secret
     #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
     pub secret_file: Option<String>,
-    /// The public key (PEM) of a program that signs tokens
+    /// The public key (PEM: Ed25519, P-256 or RSA) of a program that signs tokens
     #[arg(long, env = "RUSTIDOCS_PUBLIC_KEY", value_name = "FILE")]
     pub public_key: Option<String>,
+    /// The public keys (JWKS) of a program or identity provider that signs tokens
+    #[arg(long, env = "RUSTIDOCS_JWKS", value_name = "URL|FILE")]
+    pub jwks: Option<String>,
+    /// What the claim aud of its tokens must contain. Default: rustidocs
+    #[arg(long, env = "RUSTIDOCS_JWKS_AUDIENCE", value_name = "AUD", requires = "jwks")]
+    pub jwks_audience: Option<String>,
+    /// What the claim iss of its tokens must be. Set it if the provider signs for others with the same keys
+    #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
+    pub jwks_issuer: Option<String>,
     /// Pages that may use the service besides its own, such as `https://app.example`
     #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
@@ -34,6 +45,8 @@ pub struct RightsSettings {
     pub secret_file: Option<PathBuf>,
     /// File with the public key of a program that signs tokens.
     pub public_key: Option<PathBuf>,
+    /// The keys that such a program publishes.
+    pub jwks: Option<JwksSettings>,
     /// The pages that may use the service.
     pub allowed_origins: AllowedOrigins,
 }
@@ -44,8 +57,8 @@ impl RightsSettings {
     ///
     /// # Errors
     ///
-    /// [`BadSettings`] if an allowed origin or host is malformed, or if people need tokens and there is
-    /// neither a key nor a data folder.
+    /// [`BadSettings`] if an allowed origin, a host or the address of the JWKS is malformed, or if people
+    /// need tokens and there is neither a key nor a data folder.
     pub fn new(
         flags: RightsFlags,
         listen: SocketAddr,
@@ -54,13 +67,22 @@ impl RightsSettings {
         let bad = |name, value: &str, why: String| BadSettings { name, value: value.to_owned(), why };
         let (mut secret_file, public_key) =
             (flags.secret_file.map(PathBuf::from), flags.public_key.map(PathBuf::from));
+        let jwks = match &flags.jwks {
+            Some(text) => Some(JwksSettings {
+                source: text.parse().map_err(|why| bad("--jwks", text, why))?,
+                audience: flags.jwks_audience.unwrap_or_else(|| AUDIENCE.to_owned()),
+                issuer: flags.jwks_issuer,
+            }),
+            None => None,
+        };
+        let has_public_keys = public_key.is_some() || jwks.is_some();
         let is_loopback = listen.ip().to_canonical().is_loopback();
         let host = flags.allow_host.first();
         let needs_tokens = !is_loopback || host.is_some();
-        if needs_tokens && public_key.is_none() {
+        if needs_tokens && !has_public_keys {
             secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
         }
-        let is_open = secret_file.is_none() && public_key.is_none();
+        let is_open = secret_file.is_none() && !has_public_keys;
         if is_open && needs_tokens {
             let (name, value) = match host {
                 Some(host) if is_loopback => ("--allow-host", host.clone()),
@@ -83,7 +105,7 @@ impl RightsSettings {
             ));
         }
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
-        Ok(RightsSettings { secret_file, public_key, allowed_origins })
+        Ok(RightsSettings { secret_file, public_key, jwks, allowed_origins })
     }
 }
 

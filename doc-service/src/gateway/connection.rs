@@ -194,7 +194,12 @@ impl Connection {
             }
             Ok(Message::QueryAwareness) => return Ok(Some(Output::Ask(Question::WhoIsHere))),
             // Only servers send these.
-            Ok(Message::PermissionDenied(_) | Message::Saved { .. } | Message::Access(_)) => return Ok(None),
+            Ok(
+                Message::PermissionDenied(_)
+                | Message::Saved { .. }
+                | Message::Access(_)
+                | Message::Stateless { .. },
+            ) => return Ok(None),
             Err(BadMessage::Kind(kind)) => {
                 return Err(Refusal::Message(format!("there are no messages of kind {kind} here")));
             }

@@ -21,7 +21,7 @@ impl FromRequestParts<Arc<Service>> for Caller {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
-        let claims = service.auth.enter(bearer(&parts.headers))?;
+        let claims = service.auth.enter(bearer(&parts.headers)).await?;
         service.auth.check_link(&claims).await?;
         if let Some(incoming) = parts.extensions.get::<Arc<Incoming>>() {
             // Without a place for its connection, the request is answered all the same.

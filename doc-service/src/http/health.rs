@@ -31,13 +31,13 @@ pub async fn healthz(
 ) -> Result<Json<Value>, HttpError> {
     match service.health.ask().await {
         Ok(saved) => Ok(Json(json!({ "status": "ok", "saved": saved.to_string() }))),
-        Err(problem) if may_know(&service, &headers) => Err(HttpError::unavailable(problem)),
+        Err(problem) if may_know(&service, &headers).await => Err(HttpError::unavailable(problem)),
         Err(_) => Err(HttpError::unavailable(SECRET_REASON)),
     }
 }
 
-fn may_know(service: &Service, headers: &HeaderMap) -> bool {
-    let claims = service.auth.enter(bearer(headers));
+async fn may_know(service: &Service, headers: &HeaderMap) -> bool {
+    let claims = service.auth.enter(bearer(headers)).await;
     claims.is_ok_and(|claims| service.auth.allow_everywhere(&claims, Role::Admin).is_ok())
 }
 

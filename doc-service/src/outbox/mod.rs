@@ -39,6 +39,8 @@ pub struct Outbox {
 struct Shared {
     /// Number of bytes received from the client.
     received: Arc<AtomicU64>,
+    /// True for a client with HocuspocusProvider. Others do not know stateless messages.
+    takes_stateless: bool,
     queue: Mutex<Queue>,
     filled: Notify,
     shut: Notify,
@@ -79,6 +81,16 @@ impl Outbox {
     /// Makes an empty outbox for a client with this counter of received bytes.
     pub fn to(received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, ..Shared::default() }) }
+    }
+
+    /// Like [`Outbox::to`], for a client that takes stateless messages too.
+    pub fn with_stateless(received: Arc<AtomicU64>) -> Outbox {
+        Outbox { shared: Arc::new(Shared { received, takes_stateless: true, ..Shared::default() }) }
+    }
+
+    /// Returns true if the client takes stateless messages.
+    pub fn takes_stateless(&self) -> bool {
+        self.shared.takes_stateless
     }
 
     /// Returns the number of bytes received from the client.

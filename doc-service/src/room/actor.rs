@@ -347,6 +347,7 @@ impl Actor {
         loop {
             out.publish.drain(..).for_each(|update| self.publications.publish(update));
             out.presence.drain(..).for_each(|update| self.publications.announce(update));
+            out.stateless.drain(..).for_each(|stateless| self.publications.broadcast(stateless));
             if self.room.take_changed() {
                 self.saving.modified(now);
             }

@@ -208,6 +208,16 @@ impl Participants {
         }
     }
 
+    /// Queues stateless messages for the clients that take them.
+    pub fn send_stateless(&self, messages: &[Bytes]) {
+        if messages.is_empty() {
+            return;
+        }
+        for participant in self.members.values().filter(|participant| participant.outbox.takes_stateless()) {
+            participant.outbox.push(messages);
+        }
+    }
+
     /// Sends an awareness update to everybody.
     pub fn show_all(&self, update: &Bytes) {
         let message = Bytes::from(Message::Awareness(update).encode());

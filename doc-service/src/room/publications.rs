@@ -1,5 +1,5 @@
-//! Messages on their way from a room to the cluster: edits, awareness updates, and the question whether the
-//! edits are saved.
+//! Messages on their way from a room to the cluster: edits, awareness updates, stateless messages, and the
+//! question whether the edits are saved.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,9 +14,11 @@ use shared::limits::{
     ROOM_PRESENCE_PUBLISHING_BYTES_MAX, ROOM_PRESENCE_PUBLISHING_MAX, ROOM_PUBLISHING_BYTES_MAX,
     ROOM_PUBLISHING_MAX,
 };
+use shared::protocol::Message;
 use shared::rt::time::{Duration, timeout};
 
 use super::in_flight::PublicationNumber;
+use super::request::Stateless;
 use crate::metrics::Metrics;
 
 /// Time limit for publishing an awareness message. A caret position that arrives later is useless.
@@ -61,17 +63,40 @@ impl Publications {
 
     /// Adds an awareness update. [`Publications::send_new`] sends it.
     pub(super) fn announce(&mut self, update: Bytes) {
+        let document_client = self.document_client.clone();
+        self.add_unlogged(update.len(), async move { document_client.publish_awareness(&update).await });
+    }
+
+    /// Adds a stateless message. [`Publications::send_new`] sends it.
+    pub(super) fn broadcast(&mut self, Stateless { sender, payload }: Stateless) {
+        let document_client = self.document_client.clone();
+        self.add_unlogged(payload.len(), async move {
+            document_client.publish_message(&Message::Stateless { sender, payload: &payload }).await
+        });
+    }
+
+    /// Adds a message for the channel only. Nothing depends on it, so it may be lost.
+    fn add_unlogged(
+        &mut self,
+        bytes: usize,
+        publish: impl Future<Output = Result<(), ClientError>> + Send + 'static,
+    ) {
         if self.presence.len() >= ROOM_PRESENCE_PUBLISHING_MAX
             || self.presence_bytes.load(Ordering::Relaxed) >= ROOM_PRESENCE_PUBLISHING_BYTES_MAX
         {
             // Clients send their caret position again every few seconds.
-            tracing::debug!("an awareness message is left out: too many wait for the cluster");
+            tracing::debug!("an awareness or stateless message is left out: too many wait for the cluster");
             return;
         }
-        let (document_client, held) =
-            (self.document_client.clone(), Held::new(&self.presence_bytes, update.len()));
+        let held = Held::new(&self.presence_bytes, bytes);
         let publish = async move {
-            publish_presence(document_client, update).await;
+            match timeout(PRESENCE_MAX, publish).await {
+                Ok(Ok(())) => {}
+                Ok(Err(error)) => {
+                    tracing::debug!(%error, "an awareness or stateless message was not published")
+                }
+                Err(_) => tracing::debug!("an awareness or stateless message took too long"),
+            }
             drop(held);
         };
         self.presence.push(publish.boxed());
@@ -169,14 +194,6 @@ impl Held {
 impl Drop for Held {
     fn drop(&mut self) {
         self.all.fetch_sub(self.bytes, Ordering::Relaxed);
-    }
-}
-
-async fn publish_presence(document_client: DocumentClient, update: Bytes) {
-    match timeout(PRESENCE_MAX, document_client.publish_awareness(&update)).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::debug!(%error, "an awareness message was not published"),
-        Err(_) => tracing::debug!("an awareness message took too long"),
     }
 }
 

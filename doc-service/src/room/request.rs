@@ -14,9 +14,20 @@ pub enum Request {
     Resync,
     /// An awareness update.
     Presence(Bytes),
+    /// A stateless message of HocuspocusProvider.
+    Stateless(Stateless),
     /// This client is a part of the service, and announces many people. No message of a WebSocket client
     /// becomes this request.
     SpeakForMany,
+}
+
+/// A text for the other clients of the document, which is not stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stateless {
+    /// A random number by which the sender knows its own messages when they come back from the channel.
+    pub sender: u64,
+    /// The text.
+    pub payload: String,
 }
 
 /// A question of one client. Its answer may take long, so it [waits for its turn](super::questions).

@@ -323,7 +323,7 @@ impl Actor {
                 }
                 Ok(Message::PermissionDenied(why)) => tracing::warn!(why, "a sheet is refused a message"),
                 // The browser's own connection has a right, and follows it.
-                Ok(Message::Access(_)) => {}
+                Ok(Message::Access(_) | Message::Stateless { .. }) => {}
                 Err(error) => tracing::warn!(%error, "a sheet does not understand its room"),
             }
         }

@@ -6,11 +6,13 @@
 import readline from 'node:readline'
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from '@hocuspocus/provider'
 import WebSocket from 'ws'
+import * as Y from 'yjs'
 
 const [url, first, token, text] = process.argv.slice(2)
 const websocketProvider = new HocuspocusProviderWebsocket({ url, WebSocketPolyfill: WebSocket })
 const providers = new Map()
 const events = []
+const stateless = []
 // Types of the messages that came, in order: 0 is a sync message, 8 says that an edit is saved.
 const heard = []
 websocketProvider.on('message', ({ data }) => {
@@ -20,17 +22,21 @@ websocketProvider.on('message', ({ data }) => {
 })
 
 // `text` is written before the document is opened.
-const open = (name, token, text = '') => {
+const open = (name, token, text = '', document) => {
   const provider = new HocuspocusProvider({
     name,
     token,
+    document,
     websocketProvider,
     onAuthenticated: ({ scope }) => events.push(scope),
     onAuthenticationFailed: ({ reason }) => events.push(reason),
+    onStateless: ({ payload }) => stateless.push(payload),
     onClose: () => events.push('closed')
   })
   providers.set(name, provider)
   content(provider).insert(0, text)
+  // As the documentation of Yjs does it: a subdocument gets a provider under its guid.
+  provider.document.on('subdocs', ({ added }) => added.forEach(subdocument => open(subdocument.guid, token, '', subdocument)))
   provider.attach()
 }
 const content = provider => provider.document.getText('content')
@@ -52,6 +58,16 @@ const requests = {
     provider.configuration.token = token
     provider.sendToken()
   },
+  // Makes `token` a function. It gives `first` once, and until the time `from`. After that it gives `then`.
+  tokens: (provider, { first, then, from, times = 1 }) => {
+    let calls = 0
+    provider.configuration.token = async () => (calls++ === 0 || Date.now() < from ? first : then)
+    for (let sent = 0; sent < times; sent++) provider.sendToken()
+  },
+  stateless: () => stateless,
+  sendStateless: (provider, { payloads }) => payloads.forEach(payload => provider.sendStateless(payload)),
+  subdocument: (provider, { guid }) => { provider.document.getMap('pages').set(guid, new Y.Doc({ guid })) },
+  destroy: provider => provider.destroy(),
   open: (_, { document, token }) => open(document, token)
 }
 

@@ -2,18 +2,23 @@
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
-use shared::limits::STRANGER_BYTES_MAX;
+use shared::limits::{
+    SOCKET_DOCUMENTS_MAX, STATELESS_BURST_MAX, STATELESS_BYTES_MAX, STATELESS_PER_SECOND_MAX,
+    STRANGER_BYTES_MAX,
+};
 use shared::names::DocumentId;
+use shared::protocol::Message;
 use shared::protocol::lib0::write_byte_string;
 use shared::rt::net::TcpStream;
+use shared::rt::time::{Duration, Instant};
 use shared::testing::{Cluster, wait};
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use crate::support::http::send;
 use crate::support::resp::owner;
-use crate::support::stage::Stage;
-use crate::support::tokens::{keys, token};
+use crate::support::stage::{Stage, service_on};
+use crate::support::tokens::{after_s, keys, token};
 use crate::support::yjs::Yjs;
 
 fn stage() -> Stage {
@@ -196,4 +201,138 @@ fn a_provider_brings_more_text_than_a_stranger_may_send() {
     let mut ana = open(&stage, &may("write"), &text);
     ana.synced();
     open(&stage, &may("read"), "").wait_text(&text);
+}
+
+/// Waits until a provider has got exactly these stateless messages.
+#[track_caller]
+fn wait_stateless(provider: &mut Yjs, payloads: &[&str]) {
+    wait::until(&format!("{payloads:?}"), || provider.ask("stateless", json!({})) == json!(payloads));
+}
+
+#[tokio::test]
+async fn stateless_messages_reach_the_other_providers_of_the_document_and_nobody_else() {
+    let stage = stage();
+    let second =
+        service_on(&stage.cluster, &keys(stage.cluster.folder().path()).each_ref().map(String::as_str));
+    let writes = may("write");
+    let (mut ana, mut cleo) = (open(&stage, &writes, ""), open(&stage, &may("read"), ""));
+    let mut ben =
+        Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", second.address()), "notes", &writes]);
+    ben.ask("open", json!({ "document": "plan", "token": writes }));
+    [&mut ana, &mut ben, &mut cleo].into_iter().for_each(Yjs::synced);
+    let socket = TcpStream::connect(&stage.address()).await.unwrap();
+    let url = format!("ws://{}/ws/notes?token={writes}", stage.address());
+    let (mut plain, _) = client_async(url, socket).await.unwrap();
+    // It is in the room when the room speaks.
+    plain.next().await.unwrap().unwrap();
+
+    cleo.ask("sendStateless", json!({ "payloads": ["from a reader"] }));
+    cleo.ask("present", json!({ "name": "Cleo" }));
+    wait_person(&mut ana, "Cleo");
+    ben.ask("sendStateless", json!({ "document": "plan", "payloads": ["for the plan"] }));
+    ana.ask("sendStateless", json!({ "payloads": ["one", "två"] }));
+    wait_stateless(&mut ben, &["one", "två"]);
+    ben.ask("sendStateless", json!({ "payloads": ["three"] }));
+    wait_stateless(&mut cleo, &["one", "två", "three"]);
+    wait_stateless(&mut ana, &["three"]);
+
+    ana.append("end");
+    loop {
+        let frame = plain.next().await.unwrap().unwrap().into_data();
+        match Message::decode(&frame) {
+            Ok(Message::Update(_)) => break,
+            Ok(Message::Awareness(_)) => {}
+            other => panic!("a client of y-websocket got {other:?}"),
+        }
+    }
+}
+
+#[test]
+fn stateless_messages_are_bounded_in_rate_and_size() {
+    let stage = stage();
+    let (mut ana, mut ben) = (open(&stage, &may("write"), ""), open(&stage, &may("write"), ""));
+    [&mut ana, &mut ben].into_iter().for_each(Yjs::synced);
+    let count = STATELESS_BURST_MAX + STATELESS_PER_SECOND_MAX / 2;
+    let mut payloads: Vec<String> = (0..count).map(|number| number.to_string()).collect();
+    payloads.push("x".repeat(STATELESS_BYTES_MAX));
+    let start = Instant::now();
+    ana.ask("sendStateless", json!({ "payloads": payloads }));
+    wait::until("all came, in order", || ben.ask("stateless", json!({})) == json!(payloads));
+    assert!(start.elapsed() >= Duration::from_millis(500), "{:?}", start.elapsed());
+    ana.ask("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
+    wait_event(&mut ana, "a stateless message is too big: at most 64 KiB");
+}
+
+#[test]
+fn one_document_too_many_is_refused_alone_and_opens_when_there_is_room() {
+    let stage = stage();
+    let writes = may("write");
+    let mut ben = open(&stage, &writes, "Hello");
+    ben.synced();
+    let mut ana =
+        Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", stage.address()), "0", &writes]);
+    ana.synced();
+    for number in 1..SOCKET_DOCUMENTS_MAX {
+        ana.ask("open", json!({ "document": number.to_string(), "token": writes }));
+    }
+    ana.ask("open", json!({ "document": "notes", "token": writes }));
+    wait_event(&mut ana, "at most 100 documents");
+    for number in 0..SOCKET_DOCUMENTS_MAX {
+        ana.ask("append", json!({ "document": number.to_string(), "text": "a" }));
+    }
+    for number in 0..SOCKET_DOCUMENTS_MAX {
+        wait::until("it is saved", || ana.ask("synced", json!({ "document": number.to_string() })) == true);
+    }
+    let events = ana.ask("events", json!({}));
+    let opened = events.as_array().unwrap().iter().filter(|event| **event == "read-write").count();
+    assert_eq!(opened, SOCKET_DOCUMENTS_MAX, "one connection");
+    assert_eq!(ana.ask("text", json!({ "document": "notes" })), "");
+
+    ana.ask("destroy", json!({ "document": "1" }));
+    ana.ask("renew", json!({ "document": "notes", "token": writes }));
+    wait::until("the notes are open", || ana.ask("text", json!({ "document": "notes" })) == "Hello");
+}
+
+#[test]
+fn a_provider_is_asked_for_a_fresh_token_and_stays_in_the_document() {
+    let stage = stage();
+    let writes = may("write");
+    let mut providers = [(); 4].map(|()| open(&stage, &writes, ""));
+    providers.iter_mut().for_each(Yjs::synced);
+    let [mut ana, mut ben, mut cleo, mut dan] = providers;
+    let end = after_s(4);
+    let short = token(json!({ "everything": true, "role": "write", "exp": end }));
+    // Ben's function has a fresh token at once, Cleo's only when the old one has ended. Dan has no other.
+    ben.ask("tokens", json!({ "first": short, "then": writes, "from": 0 }));
+    cleo.ask("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
+    dan.ask("renew", json!({ "token": short }));
+    wait_event(&mut dan, "the time of this link or token is over");
+    wait_event(&mut cleo, "closed");
+    ana.append("Hello");
+    ben.wait_text("Hello");
+    cleo.wait_text("Hello");
+    assert_eq!(ben.ask("events", json!({})), json!(["read-write", "read-write", "read-write"]));
+    assert_eq!(dan.text(), "");
+    let events = dan.ask("events", json!({}));
+    assert!(events.as_array().unwrap().len() < 16, "he is not asked without end: {events}");
+
+    // An old token right before a fresh one does no harm, and what he typed meanwhile is not lost.
+    dan.append("!");
+    dan.ask("tokens", json!({ "first": short, "then": writes, "from": 0, "times": 2 }));
+    wait::until("Ana reads it", || ana.text().contains('!'));
+}
+
+#[test]
+fn a_subdocument_opens_with_the_token_of_its_document_and_a_foreign_guid_does_not() {
+    let stage = stage();
+    let writes = token(json!({ "document": "notes", "role": "write" }));
+    let (mut ana, mut ben) = (open(&stage, &writes, ""), open(&stage, &writes, ""));
+    let name = "notes/subdocuments/7";
+    for guid in [name, "plan"] {
+        ana.ask("subdocument", json!({ "guid": guid }));
+    }
+    wait_event(&mut ana, "not for this");
+    ana.ask("append", json!({ "document": name, "text": "Hello" }));
+    wait_event(&mut ben, "not for this");
+    wait::until("Ben reads it", || ben.ask("text", json!({ "document": name })) == "Hello");
 }

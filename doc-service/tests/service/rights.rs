@@ -1,5 +1,7 @@
 //! Tests rights: pages of other origins, tokens, links, and the names that others see.
 
+mod applications;
+
 use rustidocs_document::people::presence::Presence;
 use rustidocs_document::people::{Access, Role};
 use serde_json::{Value, json};

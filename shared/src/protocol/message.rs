@@ -1,5 +1,5 @@
 //! The messages of y-protocols (`sync`, `awareness`, `auth`) in the frames of y-websocket, and our own
-//! messages `Saved` and `Access`.
+//! messages `Saved`, `Access` and `Stateless`.
 
 use super::lib0::{BadEncoding, Reader, write_byte_string, write_number};
 use super::state_vector::StateVector;
@@ -13,6 +13,7 @@ const QUERY_AWARENESS: u64 = 3;
 /// it, and logs a line on its console.
 const SAVED: u64 = 101;
 const ACCESS: u64 = 102;
+const STATELESS: u64 = 103;
 
 const STEP_1: u64 = 0;
 const STEP_2: u64 = 1;
@@ -49,6 +50,14 @@ pub enum Message<'a> {
     /// service sends it before all other messages, and again when it changes. Only clients that asked for it
     /// get it (`?access=1`).
     Access(&'a str),
+    /// A stateless message of HocuspocusProvider, on the channel of its document. It is never logged, and
+    /// only other clients with that provider get it.
+    Stateless {
+        /// A random number of the connection that sent it, at most [`NUMBER_MAX`](super::lib0::NUMBER_MAX).
+        sender: u64,
+        /// Any text of the application.
+        payload: &'a str,
+    },
 }
 
 /// The reason why bytes are not a message.
@@ -108,6 +117,7 @@ impl<'a> Message<'a> {
                 edits: reader.number()?,
             },
             ACCESS => Message::Access(reader.text()?),
+            STATELESS => Message::Stateless { sender: reader.number()?, payload: reader.text()? },
             kind => return Err(BadMessage::Kind(kind)),
         };
         match reader.remaining() {
@@ -153,6 +163,11 @@ impl<'a> Message<'a> {
                 write_number(out, ACCESS);
                 write_byte_string(out, json.as_bytes());
             }
+            Message::Stateless { sender, payload } => {
+                write_number(out, STATELESS);
+                write_number(out, *sender);
+                write_byte_string(out, payload.as_bytes());
+            }
         }
     }
 
@@ -163,6 +178,7 @@ impl<'a> Message<'a> {
             | Message::Update(bytes)
             | Message::Awareness(bytes) => bytes.len(),
             Message::PermissionDenied(text) | Message::Access(text) => text.len(),
+            Message::Stateless { payload, .. } => payload.len() + size_of::<u64>(),
             Message::QueryAwareness => 0,
             Message::Saved { vector, .. } => vector.len() * 12,
         }
@@ -204,7 +220,7 @@ mod tests {
             for message in [
                 Message::SyncStep1(&body), Message::SyncStep2(&body), Message::Update(&body),
                 Message::Awareness(&body), Message::QueryAwareness, Message::PermissionDenied("why"), Message::Saved { vector: saved.clone(), edits: u64::from(clock) },
-                Message::Access("{}"),
+                Message::Access("{}"), Message::Stateless { sender: u64::from(clock), payload: "hello" },
             ] {
                 let bytes = message.encode();
                 prop_assert_eq!(Message::decode(&bytes), Ok(message));

@@ -241,6 +241,8 @@ impl Reader<'_> {
                 Some(access) => FromServer::Access(access),
                 None => return Err("the server sent what cannot be read"),
             },
+            // It is for clients with HocuspocusProvider.
+            Ok(Message::Stateless { .. }) => return Ok(()),
             Err(_) => return Err("the server sent what cannot be read"),
         };
         self.forward(message).await;

@@ -1,6 +1,7 @@
 //! One document of a client with HocuspocusProvider.
 
 use std::collections::VecDeque;
+use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use axum::extract::ws::Message;
 use bytes::Bytes;
 use rustidocs_document::people::{Access, Role};
-use shared::limits::LONG_MESSAGE_BYTES_MIN;
+use shared::limits::{LONG_MESSAGE_BYTES_MIN, STATELESS_BYTES_MAX};
 use shared::names::BadDocumentId;
 use shared::protocol::{self, StateVector};
 use shared::rt::time::{Duration, Instant, sleep};
@@ -20,9 +21,10 @@ use crate::auth::quota::QuotaPermit;
 use crate::directory::Membership;
 use crate::gateway::connection::{Connection, Output};
 use crate::gateway::incoming::Incoming;
+use crate::gateway::rate::Rate;
 use crate::gateway::socket::{self, Stop, access, carry_out, in_pieces, tell_changes};
 use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
-use crate::room::request::NOTHING;
+use crate::room::request::{NOTHING, Stateless};
 use crate::room::{Edit, Question, Request};
 use crate::service::Service;
 
@@ -31,6 +33,12 @@ const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// Most bytes of messages that wait until the document is open: some minutes of typing.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
+
+/// Time before the end of a token at which the client is first asked for a fresh one.
+const TOKEN_ASKED_BEFORE: Duration = Duration::from_secs(30);
+
+/// With less time left than this, the client is not asked again before its token ends.
+const TOKEN_LEFT_MIN: Duration = Duration::from_secs(1);
 
 /// A message of the client, without its key. The sender is dropped when the message is handled.
 pub(super) type FromClient = (Bytes, oneshot::Sender<()>);
@@ -63,6 +71,11 @@ pub(super) struct Document {
     pub(super) uncounted: Arc<AtomicU64>,
     /// It is dropped when the token is checked, or when the client has heard why it is refused.
     pub(super) checking: Option<oneshot::Sender<()>>,
+    /// A random number that marks the stateless messages of this client, so that it does not get them back.
+    pub(super) sender: u64,
+    pub(super) stateless_rate: Rate,
+    /// True if the token ended while the document was open.
+    pub(super) has_expired: bool,
 }
 
 /// The right of the client, and its place in the room of the document.
@@ -81,9 +94,11 @@ impl Document {
         let Some(reason) = reason.filter(|_| !has_left) else { return };
         // Without a socket, there is nobody to tell.
         if reason.is_final() {
-            for kind in [message::PERMISSION_DENIED, message::CLOSED] {
-                let message = message::with_text(kind, &reason.words());
-                let _ = send(&self.to_socket, &self.key, &message).await;
+            refuse(&self.to_socket, &self.key, &reason.words()).await;
+            if self.has_expired {
+                // Some applications fetch a token only when the old one has ended. If the answer is the old
+                // one, it opens nothing, so the client is not asked again.
+                let _ = send(&self.to_socket, &self.key, message::TOKEN).await;
             }
         } else {
             let _ = self.to_socket.send(ToSocket::Close(reason)).await;
@@ -91,19 +106,19 @@ impl Document {
     }
 
     /// Joins the room. Tries again until the client leaves, unless the reason is final.
-    async fn join(&mut self, token: String) -> Result<Joined, CloseReason> {
+    async fn join(&mut self, mut token: String) -> Result<Joined, CloseReason> {
         let (mut pause, mut bytes) = (Duration::ZERO, 0);
         loop {
             let (service, received) = (&self.service, self.incoming.received());
             let paused = sleep(pause);
-            let mut joining = pin!(async {
+            let mut joining = Box::pin(async {
                 paused.await;
                 let entered = enter(service, &self.incoming, &self.key, &token).await;
                 if !entered.as_ref().is_err_and(CloseReason::is_final) {
                     self.checking = None;
                 }
                 let (authorization, permit) = entered?;
-                let outbox = Outbox::to(received);
+                let outbox = Outbox::with_stateless(received);
                 let member = service.directory.join(authorization.document(), outbox.clone(), true).await?;
                 Ok((authorization, permit, member, outbox))
             });
@@ -123,11 +138,23 @@ impl Document {
                     }
                 }
             };
+            drop(joining);
             match joined {
                 Err(reason) if !reason.is_final() && !self.from_client.is_closed() => pause = AGAIN_AFTER,
+                Err(reason) if reason.is_final() => {
+                    (token, pause) = (self.next_token().ok_or(reason)?, Duration::ZERO)
+                }
                 joined => return joined,
             }
         }
+    }
+
+    /// Takes a token that came while another was checked. A late answer to one request for a token can come
+    /// just before the answer to the next.
+    fn next_token(&mut self) -> Option<String> {
+        self.waiting.extend(self.from_client.try_recv().ok().map(|(message, _)| message));
+        let at = self.waiting.iter().position(|message| message::token(message).is_some())?;
+        message::token(&self.waiting.remove(at)?).map(str::to_owned)
     }
 
     /// Relays until the client leaves, or must leave for the returned reason.
@@ -145,7 +172,9 @@ impl Document {
             outbox.clone(),
             self.to_socket.clone(),
             Arc::clone(&self.uncounted),
+            self.sender,
         ));
+        let (to_socket, key) = (self.to_socket.clone(), self.key.clone());
         let reason = loop {
             connection.set_identity(authorization.claims().identity.clone());
             outbox.push(&[access(&authorization)]);
@@ -155,6 +184,7 @@ impl Document {
                 reason = &mut writing => break reason,
                 denied = authorization.ended() => break Some(denied.into()),
                 never = tell_changes(&outbox, &authorization, changes) => match never {},
+                never = ask_for_token(&to_socket, &key, &authorization) => match never {},
                 read = self.read(&mut connection, &member, &outbox, &authorization) => match read {
                     Ok(token) => token,
                     Err(reason) => break reason,
@@ -166,6 +196,7 @@ impl Document {
                 Err(reason) => break Some(reason),
             }
         };
+        self.has_expired = authorization.time_left().is_zero();
         member.leave(Some(permit)).await;
         self.service.metrics.clients.dec();
         reason
@@ -189,6 +220,13 @@ impl Document {
                 return Ok(token.to_owned());
             }
             let rights = authorization.rights();
+            if let Some(payload) = message::stateless(&message) {
+                // Applications act on these messages, and cannot see who sent them. So a reader sends none.
+                if rights.write {
+                    self.broadcast(payload, member).await?;
+                }
+                continue;
+            }
             let (mut outputs, mut is_synced) = (Vec::new(), false);
             match protocol::Message::decode_long(&message) {
                 Ok(protocol::Message::SyncStep1(_)) => {
@@ -226,6 +264,45 @@ impl Document {
             }
         }
     }
+
+    /// Hands a stateless message to the room. A client that sends too many has to wait.
+    async fn broadcast(&mut self, payload: &str, member: &Membership) -> Result<(), CloseReason> {
+        if payload.len() > STATELESS_BYTES_MAX {
+            return Err(CloseReason::TooBig("a stateless message", STATELESS_BYTES_MAX));
+        }
+        if let Some(time) = self.stateless_rate.take(Instant::now()) {
+            sleep(time).await;
+        }
+        // If the room is gone, its last message is in the outbox.
+        member
+            .request(Request::Stateless(Stateless { sender: self.sender, payload: payload.to_owned() }))
+            .await;
+        Ok(())
+    }
+}
+
+/// Asks for a fresh token before this one ends. It asks again whenever half of the remaining time is over,
+/// because the application may fail to get one, or answer with the old one.
+async fn ask_for_token(
+    to_socket: &mpsc::Sender<ToSocket>,
+    key: &str,
+    authorization: &Authorization,
+) -> Infallible {
+    loop {
+        let left = authorization.time_left();
+        if authorization.claims().expires.is_none() || left < TOKEN_LEFT_MIN {
+            return std::future::pending().await;
+        }
+        sleep(left - TOKEN_ASKED_BEFORE.min(left / 2)).await;
+        let _ = send(to_socket, key, message::TOKEN).await;
+    }
+}
+
+/// Tells the client why it cannot have this document. Its other documents go on.
+pub(super) async fn refuse(to_socket: &mpsc::Sender<ToSocket>, key: &str, words: &str) {
+    for kind in [message::PERMISSION_DENIED, message::CLOSED] {
+        let _ = send(to_socket, key, &message::with_text(kind, words)).await;
+    }
 }
 
 /// Checks a token for the document that the key names.
@@ -249,6 +326,7 @@ async fn write(
     outbox: Outbox,
     to_socket: mpsc::Sender<ToSocket>,
     uncounted: Arc<AtomicU64>,
+    own_sender: u64,
 ) -> Option<CloseReason> {
     let (mut saved, mut may_write) = (0, false);
     loop {
@@ -274,6 +352,10 @@ async fn write(
                         send(&to_socket, &key, message::SAVED).await?;
                     }
                     saved = saved.max(edits);
+                }
+                Ok(protocol::Message::Stateless { sender, .. }) if sender == own_sender => {}
+                Ok(protocol::Message::Stateless { payload, .. }) => {
+                    send(&to_socket, &key, &message::with_text(message::STATELESS, payload)).await?;
                 }
                 // The provider would take it for a refused token.
                 Ok(protocol::Message::PermissionDenied(_)) | Err(_) => {}

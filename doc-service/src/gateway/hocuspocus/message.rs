@@ -4,14 +4,18 @@
 use bytes::Bytes;
 use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string};
 
-/// A client shows its token, a text. It is empty if the client has none.
-const TOKEN: &[u8] = &[2, 0];
+/// A client shows its token, a text. It is empty if the client has none. The service asks for a fresh token
+/// with these bytes alone.
+pub(super) const TOKEN: &[u8] = &[2, 0];
 
 /// The token is not good for the document. A text gives the reason.
 pub(super) const PERMISSION_DENIED: &[u8] = &[2, 1];
 
 /// The token is good. The text is `read-write` or `readonly`.
 pub(super) const AUTHENTICATED: &[u8] = &[2, 2];
+
+/// A text of the application, which is not part of the document.
+pub(super) const STATELESS: &[u8] = &[5];
 
 /// The document is closed. The service gives a reason, a text.
 pub(super) const CLOSED: &[u8] = &[7];
@@ -29,6 +33,11 @@ pub(super) fn split(frame: &Bytes) -> Result<(&str, Bytes), BadEncoding> {
 /// Returns the token if the message has one.
 pub(super) fn token(message: &[u8]) -> Option<&str> {
     Reader::new(message.strip_prefix(TOKEN)?).text().ok()
+}
+
+/// Returns the text if the message is a stateless one.
+pub(super) fn stateless(message: &[u8]) -> Option<&str> {
+    Reader::new(message.strip_prefix(STATELESS)?).text().ok()
 }
 
 /// Makes a frame.

@@ -16,9 +16,13 @@ use axum::extract::ws::{Message, WebSocket};
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use shared::limits::{DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STRANGER_DOCUMENTS_MAX};
-use shared::rt::task;
+use shared::limits::{
+    DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STATELESS_BURST_MAX, STATELESS_PER_SECOND_MAX,
+    STRANGER_DOCUMENTS_MAX,
+};
+use shared::protocol::lib0::NUMBER_MAX;
 use shared::rt::time::{Instant, sleep};
+use shared::rt::{rng, task};
 use tokio::sync::{mpsc, oneshot};
 
 use self::document::{Document, FromClient, ToSocket};
@@ -40,8 +44,10 @@ struct Client {
     incoming: Arc<Incoming>,
     to_socket: mpsc::Sender<ToSocket>,
     /// The tasks of its documents, by the keys of their frames. One that has ended stays here until the
-    /// client closes the document too.
+    /// client closes the document too, or its place is needed.
     documents: BTreeMap<String, mpsc::Sender<FromClient>>,
+    /// True if the client may have a provider whose key is not in `documents`, because there was no room.
+    has_forgotten: bool,
 }
 
 /// Serves one client until it leaves or is closed.
@@ -51,7 +57,8 @@ pub async fn serve(socket: WebSocket, incoming: Arc<Incoming>, service: Arc<Serv
     // Only one frame waits here. More wait in the outboxes of the documents, which have a bound.
     let (to_socket, frames) = mpsc::channel(1);
     let metrics = Arc::clone(&service.metrics);
-    let mut client = Client { service, incoming, to_socket, documents: BTreeMap::new() };
+    let mut client =
+        Client { service, incoming, to_socket, documents: BTreeMap::new(), has_forgotten: false };
     let reason = tokio::select! {
         biased;
         reason = write(&metrics, frames, &mut sink) => reason,
@@ -179,14 +186,24 @@ impl Client {
     }
 
     async fn open(&mut self, key: &str, token: String) -> Result<(), CloseReason> {
-        let (to_document, from_client) = mpsc::channel(1);
-        // A provider sends no step 1 if it only shows another token, after the first was refused or has
-        // ended.
-        let is_syncing = self.documents.insert(key.to_owned(), to_document).is_none();
-        let is_stranger = self.incoming.is_stranger();
-        if self.documents.len() > if is_stranger { STRANGER_DOCUMENTS_MAX } else { SOCKET_DOCUMENTS_MAX } {
+        let (is_stranger, is_new) = (self.incoming.is_stranger(), !self.documents.contains_key(key));
+        if is_new && is_stranger && self.documents.len() >= STRANGER_DOCUMENTS_MAX {
             return Err(CloseReason::Full("documents on one connection"));
         }
+        if is_new && self.documents.len() >= SOCKET_DOCUMENTS_MAX {
+            self.has_forgotten = true;
+            self.documents.retain(|_, document| !document.is_closed());
+            if self.documents.len() >= SOCKET_DOCUMENTS_MAX {
+                let words = format!("one connection has at most {SOCKET_DOCUMENTS_MAX} documents: close one");
+                document::refuse(&self.to_socket, key, &words).await;
+                return Ok(());
+            }
+        }
+        let (to_document, from_client) = mpsc::channel(1);
+        self.documents.insert(key.to_owned(), to_document);
+        // A provider sends no step 1 if it only shows another token, after the first was refused or has
+        // ended. In doubt it gets the content without asking.
+        let is_syncing = is_new && !self.has_forgotten;
         let (checking, checked) = oneshot::channel();
         let document = Document {
             service: Arc::clone(&self.service),
@@ -199,6 +216,9 @@ impl Client {
             sent: 0,
             uncounted: Arc::default(),
             checking: Some(checking),
+            sender: rng::random_u64() & NUMBER_MAX,
+            stateless_rate: Rate::of(STATELESS_PER_SECOND_MAX, STATELESS_BURST_MAX, Instant::now()),
+            has_expired: false,
         };
         task::spawn(document.serve(token));
         if is_stranger {

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
-use shared::limits::ROOM_CLIENTS_MAX;
+use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
 use shared::rt::time::{Duration, Instant};
@@ -30,7 +30,7 @@ use shared::rt::time::{Duration, Instant};
 use super::in_flight::{InFlightEdits, PublicationNumber};
 use super::participants::{Claim, ParticipantId, Participants};
 use super::presence::{Announced, Presence};
-use super::request::{NOTHING, Question, Request};
+use super::request::{NOTHING, Question, Request, Stateless};
 use super::size::DocumentSize;
 use super::unlogged::Unlogged;
 use crate::metrics::Metrics;
@@ -50,6 +50,8 @@ pub struct Effects {
     pub publish: Vec<Bytes>,
     /// Awareness updates to publish on the channel only.
     pub presence: Vec<Bytes>,
+    /// Stateless messages to publish on the channel only.
+    pub stateless: Vec<Stateless>,
     /// True if messages were missed, so that the log must be read.
     pub read_log: bool,
     /// True if the document is broken, so that it must be loaded again.
@@ -181,6 +183,7 @@ impl Room {
             Request::Edit(edit) => self.edit(from, edit, now, out),
             Request::Offline(edit) => self.offline(from, edit, now, out),
             Request::Resync => self.participants.send(from, &[self.step_1()]),
+            Request::Stateless(stateless) => out.stateless.push(stateless),
             Request::SpeakForMany => self.presence.allow_many(from),
             Request::Presence(update) => self.announce(from, update, now, out),
         }
@@ -210,6 +213,7 @@ impl Room {
     /// Handles messages from the channel, in order.
     pub fn received(&mut self, messages: &[Bytes], now: Instant, out: &mut Effects) {
         let mut relay = Vec::with_capacity(messages.len());
+        let mut stateless = Vec::new();
         let mut changed_clients = BTreeSet::new();
         for payload in messages {
             match Message::decode(payload) {
@@ -227,6 +231,9 @@ impl Room {
                     Ok(clients) => changed_clients.extend(clients),
                     Err(_) => _ = self.metrics.bad_messages_total.inc(),
                 },
+                Ok(Message::Stateless { payload: text, .. }) if text.len() <= STATELESS_BYTES_MAX => {
+                    stateless.push(payload.clone());
+                }
                 Ok(Message::QueryAwareness) => out.presence.push(self.presence.everybody().into()),
                 Ok(
                     Message::SyncStep1(_)
@@ -234,10 +241,11 @@ impl Room {
                     | Message::Saved { .. }
                     | Message::Access(_),
                 ) => {}
-                Err(_) => _ = self.metrics.bad_messages_total.inc(),
+                Ok(Message::Stateless { .. }) | Err(_) => _ = self.metrics.bad_messages_total.inc(),
             }
         }
         self.participants.send_all(&relay);
+        self.participants.send_stateless(&stateless);
         if !changed_clients.is_empty() {
             // If one batch has several caret positions of a client, only the last one is relayed.
             let clients: Vec<ClientId> = changed_clients.into_iter().collect();
