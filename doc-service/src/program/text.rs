@@ -45,7 +45,9 @@ impl TextReplica {
             (Format::Html, Some(rich)) => rich.to_html(),
             (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
             (Format::Text | Format::Markdown, _) => text::plain(document).map_err(Problem::damaged)?,
-            (Format::Json, None) => export::export(document, export::Format::Json).map_err(CatalogError::from)?,
+            (Format::Json, None) => {
+                export::export(document, export::Format::Json).map_err(CatalogError::from)?
+            }
             _ => return Ok(None),
         };
         self.see();

@@ -278,7 +278,10 @@ fn read_file(format: Format, file: &[u8], user: &User) -> Result<(SheetDocument,
     if file.starts_with(b"PK\x03\x04") != (format == Format::Xlsx) {
         return Err(Problem::invalid(format!("the body is not {}", format.media_type())));
     }
-    let guessed = text::guess(file, &user.context.locale);
+    let mut guessed = text::guess(file, &user.context.locale);
+    if user.context.locale != Default::default() {
+        guessed.decimal = user.context.locale.decimal;
+    }
     let text = Some(if format == Format::Tsv { TextForm { separator: '\t', ..guessed } } else { guessed });
     let options = Options { locale: user.context.locale.name(), text };
     let read = files::process::read(file, &options, rng::random_u64() % FIRST_RESERVED_CLIENT);

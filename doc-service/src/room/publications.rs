@@ -1,6 +1,7 @@
 //! Messages on their way from a room to the cluster: edits, awareness updates, stateless messages, and the
 //! question whether the edits are saved.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::Poll;
@@ -31,6 +32,10 @@ pub(super) struct Publications {
     edits: FuturesUnordered<BoxFuture<'static, Result<LogId, ClientError>>>,
     edit_bytes: Arc<AtomicUsize>,
     presence: FuturesUnordered<BoxFuture<'static, ()>>,
+    /// Only the first of them runs. Calls that run together can overtake each other, and these messages have
+    /// no clock that would tell their order.
+    stateless: VecDeque<BoxFuture<'static, ()>>,
+    /// Bytes of the awareness and stateless messages.
     presence_bytes: Arc<AtomicUsize>,
     barrier: Option<BoxFuture<'static, PublicationNumber>>,
 }
@@ -47,7 +52,16 @@ impl Publications {
     pub(super) fn new(document_client: DocumentClient, metrics: Arc<Metrics>) -> Publications {
         let (edits, presence) = (FuturesUnordered::new(), FuturesUnordered::new());
         let (edit_bytes, presence_bytes) = Default::default();
-        Publications { document_client, metrics, edits, edit_bytes, presence, presence_bytes, barrier: None }
+        Publications {
+            document_client,
+            metrics,
+            edits,
+            edit_bytes,
+            presence,
+            stateless: VecDeque::new(),
+            presence_bytes,
+            barrier: None,
+        }
     }
 
     /// Adds an edit. [`Publications::send_new`] sends it.
@@ -64,29 +78,32 @@ impl Publications {
     /// Adds an awareness update. [`Publications::send_new`] sends it.
     pub(super) fn announce(&mut self, update: Bytes) {
         let document_client = self.document_client.clone();
-        self.add_unlogged(update.len(), async move { document_client.publish_awareness(&update).await });
+        let publish =
+            self.unlogged(update.len(), async move { document_client.publish_awareness(&update).await });
+        self.presence.extend(publish);
     }
 
-    /// Adds a stateless message. [`Publications::send_new`] sends it.
+    /// Adds a stateless message. [`Publications::next`] sends it.
     pub(super) fn broadcast(&mut self, Stateless { sender, payload }: Stateless) {
         let document_client = self.document_client.clone();
-        self.add_unlogged(payload.len(), async move {
+        let publish = self.unlogged(payload.len(), async move {
             document_client.publish_message(&Message::Stateless { sender, payload: &payload }).await
         });
+        self.stateless.extend(publish);
     }
 
-    /// Adds a message for the channel only. Nothing depends on it, so it may be lost.
-    fn add_unlogged(
-        &mut self,
+    /// Gives a publication for the channel only its time limit. Returns `None` if too many wait already.
+    fn unlogged(
+        &self,
         bytes: usize,
         publish: impl Future<Output = Result<(), ClientError>> + Send + 'static,
-    ) {
-        if self.presence.len() >= ROOM_PRESENCE_PUBLISHING_MAX
+    ) -> Option<BoxFuture<'static, ()>> {
+        if self.presence.len() + self.stateless.len() >= ROOM_PRESENCE_PUBLISHING_MAX
             || self.presence_bytes.load(Ordering::Relaxed) >= ROOM_PRESENCE_PUBLISHING_BYTES_MAX
         {
             // Clients send their caret position again every few seconds.
             tracing::debug!("an awareness or stateless message is left out: too many wait for the cluster");
-            return;
+            return None;
         }
         let held = Held::new(&self.presence_bytes, bytes);
         let publish = async move {
@@ -99,7 +116,7 @@ impl Publications {
             }
             drop(held);
         };
-        self.presence.push(publish.boxed());
+        Some(publish.boxed())
     }
 
     /// Polls all new publications. They are sent in the order of their first poll, and a question whether
@@ -138,7 +155,8 @@ impl Publications {
                 biased;
                 Some(result) = self.edits.next(), if !self.edits.is_empty() => return Arrived::Edit(result),
                 Some(()) = self.presence.next(), if !self.presence.is_empty() => {}
-                publication = some(&mut self.barrier) => {
+                () = some(self.stateless.front_mut()) => drop(self.stateless.pop_front()),
+                publication = some(self.barrier.as_mut()) => {
                     self.barrier = None;
                     return Arrived::Saved(publication);
                 }
@@ -198,7 +216,7 @@ impl Drop for Held {
 }
 
 /// Waits for a future that may be missing.
-async fn some<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
+async fn some<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
     match future {
         Some(future) => future.await,
         None => std::future::pending().await,

@@ -73,6 +73,9 @@ async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
         .await;
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
     assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["'007", "'=A1"]]));
+    write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
+    assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value is read by itself");
+    write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
     // What was answered is saved.
     stage.service.kill();
     stage.service.start();
@@ -110,6 +113,7 @@ fn a_refused_request_changes_nothing_and_names_the_field() {
     for (path, body, status, pointer) in [
         ("shop/edits", json!([typed, { "do": "type", "at": "A2", "text": "=1+*" }]), 422, "/1"),
         ("shop/edits", json!([typed, { "do": "clear", "range": "A1", "sheet": "No" }]), 422, "/1/sheet"),
+        ("shop/edits", json!([{ "do": "format", "range": "A1", "change": { "fill": "red" } }]), 422, "/0"),
         ("shop/values/A1", json!({ "values": [["first", "=1+*"]] }), 422, "/values/0/1"),
         ("shop/values/A1:B1", json!({ "values": [[1, 2, 3]] }), 422, "/values"),
         ("shop/rows", json!({ "values": [[1]], "shet": "Prices" }), 400, "/shet"),
@@ -167,6 +171,8 @@ fn whole_files_replace_a_sheet_and_a_slash_in_an_id_is_encoded() {
     let (stage, folder) = (stage(), TempFolder::new("api"));
     let service = &stage.service;
     write(service, "shop/values/A1", &[], json!({ "values": [[1, 2, 3], [4], [5]] }));
+    put(service, "shop/content?locale=de_DE", "text/csv", "\"1,500\",1.250\n");
+    assert_eq!(values(service, "Sheet1"), json!([[1.5, 1250]]));
     put(service, "shop/content", "text/csv", "tea,3\ncake,4\n");
     write(service, "shop/rows", &[], json!({ "values": [["all", "=SUM(B1:B2)"]] }));
     assert_eq!(values(service, "Sheet1"), json!([["tea", 3], ["cake", 4], ["all", 7]]));

@@ -257,7 +257,8 @@ fn stateless_messages_are_bounded_in_rate_and_size() {
     payloads.push("x".repeat(STATELESS_BYTES_MAX));
     let start = Instant::now();
     ana.ask("sendStateless", json!({ "payloads": payloads }));
-    wait::until("all came, in order", || ben.ask("stateless", json!({})) == json!(payloads));
+    wait::until("all came", || ben.ask("stateless", json!({})).as_array().unwrap().len() >= payloads.len());
+    assert_eq!(ben.ask("stateless", json!({})), json!(payloads));
     assert!(start.elapsed() >= Duration::from_millis(500), "{:?}", start.elapsed());
     ana.ask("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
     wait_event(&mut ana, "a stateless message is too big: at most 64 KiB");

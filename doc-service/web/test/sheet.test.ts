@@ -93,3 +93,10 @@ test('F4 goes through the four kinds of reference', () => {
   }
   assert.deepEqual([cycle(), cycle(), cycle(), cycle()], ['=$A$1', '=A$1', '=$A1', '=A1'])
 })
+
+test('the selection stays with its cells when somebody inserts a row', () => {
+  const model = shown()
+  const selected = model.range()
+  model.take({ view: { sheet: 's0', row: 9, col: 0, rows: ['new', 'r9'], cols: ['c0'], cells: [] } })
+  assert.deepEqual(model.followed(selected), { active: [10, 0], extent: [10, 0] })
+})

@@ -3,10 +3,11 @@
 use rustidocs_calc::Values;
 use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_calc::view::validation::Fit;
+use rustidocs_document::people::person::is_color;
 use rustidocs_sheet::action::{Action, FontStyle};
 use rustidocs_sheet::rules::Rule;
 use rustidocs_sheet::search::Replacement;
-use rustidocs_sheet::{ChartAction, ChartChange, EditError, SheetDocument, SheetId};
+use rustidocs_sheet::{ChartAction, ChartChange, EditError, SheetDocument, SheetId, StyleChange};
 
 use crate::command::{ChartUpdate, Command, Operation};
 use crate::outcome::{ClipboardContent, Notice, Outcome, Refusal};
@@ -97,6 +98,7 @@ pub fn apply(
             Action::NameCells(scope.range(&range)?, name)
         }
         Operation::AddRule { range, test, values, style } => {
+            check_color(style.color.as_deref()).and(check_color(style.fill.as_deref()))?;
             let values: Vec<&str> = values.iter().map(String::as_str).collect();
             let rule = Rule::typed(test, &values, *style, &user.context).ok_or(EditError::Condition)?;
             Action::AddRule(scope.range(&range)?, Box::new(rule))
@@ -106,7 +108,14 @@ pub fn apply(
         Operation::Italic { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Italic),
         Operation::Underline { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Underline),
         Operation::Strike { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Strike),
-        Operation::Format { range, change } => Action::Format(scope.range(&range)?, change),
+        Operation::Format { range, change } => {
+            match &change {
+                StyleChange::Color(color) | StyleChange::Fill(color) => check_color(color.as_deref())?,
+                StyleChange::Borders(_, Some(border)) => check_color(border.color.as_deref())?,
+                _ => {}
+            }
+            Action::Format(scope.range(&range)?, change)
+        }
         Operation::Unmerge { range } => Action::Unmerge(scope.range(&range)?),
         Operation::RemoveRule { rule } => Action::RemoveRule(rule),
         Operation::Fill { range, axis } => Action::Fill(scope.range(&range)?, axis),
@@ -152,4 +161,8 @@ fn chart_change(scope: &Scope<'_>, update: ChartUpdate) -> Result<ChartChange, R
     let data = range.map(|range| scope.range(&range)).transpose()?;
     let at = at.map(|at| scope.cell(&at)).transpose()?;
     Ok(ChartChange { kind, title, data, layout, at, size })
+}
+
+fn check_color(color: Option<&str>) -> Result<(), Refusal> {
+    if color.is_none_or(is_color) { Ok(()) } else { Err(Refusal::NoColor) }
 }

@@ -94,6 +94,9 @@ pub enum Refusal {
     /// The text belongs to a rich-text editor or another program, and plain text would stand beside it.
     #[error("this document is not plain text")]
     NotPlainText,
+    /// A colour is malformed.
+    #[error("write a colour as #rrggbb")]
+    NoColor,
     /// Content cannot be appended to a rich text.
     #[error(transparent)]
     Rich(#[from] rustidocs_document::rich::RichTextError),
@@ -128,6 +131,7 @@ impl Refusal {
             Refusal::NoPlace(_) => "no_place",
             Refusal::NotPlainText => "not_plain_text",
             Refusal::Rich(_) => "rich_text",
+            Refusal::NoColor => "no_color",
             Refusal::ReadOnly => "read_only",
         }
     }

@@ -14,7 +14,7 @@ use crate::outcome::Refusal;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 #[serde(untagged, expecting = "expected a position from 0, or the id of a row or column")]
 pub enum Index {
-    /// Its id.
+    /// Its id, or the capital letters of a column.
     Id(String),
     /// Its position, from 0.
     At(usize),
@@ -71,7 +71,13 @@ impl<'w> Scope<'w> {
     pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, Refusal> {
         let lines = self.sheet.lines(axis);
         let position = match index {
-            Index::Id(id) => lines.line(id).and_then(|line| lines.position(line)),
+            Index::Id(id) => match lines.line(id) {
+                Some(line) => lines.position(line),
+                None if axis == Axis::Col && id.bytes().all(|letter| letter.is_ascii_uppercase()) => {
+                    Position::named(&format!("{id}1")).map(|at| at.col)
+                }
+                None => None,
+            },
             Index::At(position) => (*position < lines.len()).then_some(*position),
         };
         position.ok_or(Refusal::Gone)

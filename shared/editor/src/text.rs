@@ -76,7 +76,10 @@ pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Resul
     let end = document.visible().len();
     let (places, text) = match command {
         TextCommand::AppendRich { content } => {
-            return Ok(TextOutcome { updates: document.append_rich(&content)?.into_iter().collect(), places: 1 });
+            return Ok(TextOutcome {
+                updates: document.append_rich(&content)?.into_iter().collect(),
+                places: 1,
+            });
         }
         TextCommand::Append { text } => (vec![(end, 0)], text),
         TextCommand::Insert { text, at, before, after, all } => match (at, before, after) {

@@ -1,11 +1,13 @@
-//! Keeps the references of a formula that is being typed right while others insert, delete and rename.
+//! Keeps the selection and an open formula with their cells while others insert, delete, move and rename.
+
+use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::Draft;
-use rustidocs_sheet::CellKey;
+use rustidocs_sheet::{Axis, CellKey, DimensionKey, SheetId};
 
-use super::Binding;
+use super::{Binding, BindingEvent};
 use crate::sheet::selection::{Position, Selection};
 
 /// A formula that is being typed, with the ids of its cells.
@@ -16,7 +18,63 @@ pub(super) struct Unfinished {
     pointed: Option<[CellKey; 2]>,
 }
 
+/// The selection, with the ids of its two rows and its two columns.
+pub(super) struct Selected {
+    sheet: SheetId,
+    selection: Selection,
+    /// `None` if all of them are selected.
+    rows: Option<[DimensionKey; 2]>,
+    cols: Option<[DimensionKey; 2]>,
+}
+
 impl Binding {
+    /// The selection before updates of others are applied.
+    pub(super) fn selected_so_far(&self) -> Option<Selected> {
+        let selection = self.parts.grid.read(|model| model.selection);
+        let Selection { active, extent } = selection;
+        self.with_sheet(|_, sheet| {
+            let ids = |axis: Axis, one: usize, other: usize| {
+                let all = sheet.lines(axis);
+                (one.abs_diff(other) + 1 < all.len()).then_some([all.at(one)?, all.at(other)?])
+            };
+            let (rows, cols) =
+                (ids(Axis::Row, active.row, extent.row), ids(Axis::Col, active.col, extent.col));
+            Selected { sheet: sheet.id().clone(), selection, rows, cols }
+        })
+    }
+
+    /// Returns the new place of the selected cells, if they have moved. The selection goes there, so that the
+    /// next key changes the cell that the person chose.
+    pub(super) fn followed(&self, before: &Selected) -> Option<Selection> {
+        let Selection { active, extent } = before.selection;
+        let moved = self.with_sheet(|_, sheet| {
+            let places = |axis: Axis, ids: Option<[DimensionKey; 2]>| {
+                let [one, other] = ids?.map(|id| sheet.lines(axis).position(id));
+                one.zip(other)
+            };
+            let rows = places(Axis::Row, before.rows).unwrap_or((active.row, extent.row));
+            let cols = places(Axis::Col, before.cols).unwrap_or((active.col, extent.col));
+            Selection {
+                active: Position { row: rows.0, col: cols.0 },
+                extent: Position { row: rows.1, col: cols.1 },
+            }
+        });
+        // During long work the person may have chosen other cells.
+        let is_same = before.sheet == *self.shown.borrow()
+            && self.parts.grid.read(|model| model.selection) == before.selection;
+        moved.filter(|moved| is_same && *moved != before.selection)
+    }
+
+    /// Moves the selection without scrolling, and without ending an open edit.
+    pub(super) fn move_selection(self: &Rc<Self>, to: Selection) {
+        self.parts.grid.update(|model| model.selection = to);
+        self.show_target();
+        self.show_tools();
+        self.describe();
+        self.tell_selection();
+        (self.report)(BindingEvent::Changed);
+    }
+
     /// The formula that is being typed. `None` if there is none.
     pub(super) fn formula_so_far(&self) -> Option<Unfinished> {
         let text = self.parts.text.text();

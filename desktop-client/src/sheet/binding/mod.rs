@@ -216,15 +216,20 @@ impl Binding {
         let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().is_untouched());
         self.replica.borrow_mut().touch();
         self.is_opening.set(is_untouched);
+        let selected = self.selected_so_far().filter(|_| !is_untouched);
         self.work(
             move |document| apply(document, is_untouched, &updates),
-            |binding, applied| {
+            move |binding, applied| {
+                let followed = selected.and_then(|selected| binding.followed(&selected));
                 if binding.is_opening.replace(false) {
                     binding.update_editable();
                 }
                 match applied {
                     Ok(changes) => binding.show(&changes),
                     Err(Broken) => (binding.report)(BindingEvent::Failed),
+                }
+                if let Some(selection) = followed {
+                    binding.move_selection(selection);
                 }
             },
         );

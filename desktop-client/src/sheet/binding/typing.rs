@@ -122,7 +122,7 @@ impl Binding {
             self.end_edit();
             self.show_target();
             if !typed.is_empty() && is_changed {
-                (self.report)(BindingEvent::Message(DELETED.into()));
+                (self.report)(BindingEvent::Message(format!("{DELETED} You typed: {typed}")));
             }
             return true;
         };

@@ -86,6 +86,7 @@ fn an_edit_goes_to_its_cell_wherever_others_move_it() {
         fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Col, 0, 1));
         fixture.hears();
         assert_eq!(fixture.bar(), "new", "what is being typed is not replaced");
+        assert_eq!(fixture.active(), at("B5"), "the next entry goes on from there");
         fixture.ends(Outcome::Commit(None));
         fixture.tells();
         assert_eq!((fixture.bens("B5"), fixture.bens("A3")), ("new".into(), String::new()));
@@ -104,7 +105,7 @@ fn an_edit_of_a_cell_that_others_delete_meanwhile_is_dropped() {
         fixture.hears();
         fixture.ends(Outcome::Commit(None));
         assert_eq!((fixture.tells().0, fixture.text("A3")), (0, String::new()));
-        assert_eq!(fixture.told(), ["Somebody deleted this cell while you changed it."]);
+        assert_eq!(fixture.told(), ["Somebody deleted this cell while you changed it. You typed: new"]);
         fixture.types("A3", "next");
         assert_eq!(fixture.text("A3"), "next", "typing goes on");
     });
@@ -195,9 +196,7 @@ fn the_formula_bar_follows_what_others_do_to_the_active_cell() {
         assert_eq!((fixture.bar(), fixture.text("B2")), ("=1+1".into(), "2".into()));
         fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
         fixture.hears();
-        assert_eq!(fixture.bar(), "", "another cell stands here now");
-        fixture.selects(Selection::cell(at("B3")));
-        assert_eq!(fixture.bar(), "=1+1");
+        assert_eq!((fixture.active(), fixture.bar()), (at("B3"), "=1+1".into()), "it stays selected");
     });
 }
 

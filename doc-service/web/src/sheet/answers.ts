@@ -44,6 +44,11 @@ export class Answers {
 
   constructor(private readonly page: Page) {}
 
+  /** True until the page shows the outcome of what it waits for. */
+  get isWaiting(): boolean {
+    return this.waiting.length > 0
+  }
+
   /** Waits until the page shows the outcome of all that it has sent. Returns false without a connection. */
   async all(): Promise<boolean> {
     if (!this.page.isOpen()) return false

@@ -4,7 +4,7 @@ import { h } from '../ui/dom'
 import { words } from '../words'
 import { FormulaHelp } from './help'
 import type { Selection } from './model'
-import { cellName, rangeName } from './names'
+import { cellName, cellNamed, rangeName } from './names'
 import type { FollowedDraft } from './protocol'
 import type { At, Cell, Question } from './requests'
 
@@ -222,7 +222,9 @@ export class Editor {
     if (this.offered === sent) this.offered = text
     this.set(text)
     focused.setSelectionRange(from, to)
-    if (pointed !== null) this.pointed = { ...pointed, start, end: to }
+    // The arrows go on from the new place of the cells.
+    const [active = null, extent = active] = text.slice(start, to).replace(/^.*!/, '').split(':').map(cellNamed)
+    this.pointed = pointed === null ? null : { start, end: to, cells: active && extent ? { active, extent } : pointed.cells }
     this.on.resized()
   }
 

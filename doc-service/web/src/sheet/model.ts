@@ -150,6 +150,15 @@ export class Model {
     return at.includes(-1) ? null : at
   }
 
+  /** The selection after others have moved its cells, which had these ids. Whole rows and columns stay whole. */
+  followed([one, other]: Range): Selection {
+    const follow = (cell: Cell, [row, col]: At): At => {
+      const now = this.position(cell) ?? [row, col]
+      return [this.isWhole('cols') ? row : now[0], this.isWhole('rows') ? col : now[1]]
+    }
+    return { active: follow(one, this.selection.active), extent: follow(other, this.selection.extent) }
+  }
+
   /** The selected cells. No merged cell is among them only in part. */
   selected(): Rectangle {
     return this.merges.around(rectangle(this.selection))

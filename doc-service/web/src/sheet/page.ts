@@ -270,8 +270,14 @@ export class SheetPage {
   private take(news: Update): void {
     const update = this.withoutOtherSheets(news)
     const before = this.model.view
-    const [active] = this.model.range()
+    const selected = this.model.range()
+    const [active] = selected
     this.model.take(update)
+    // After the person's own command, the selection stays in its place.
+    if (update.layout_id !== undefined && update.view?.sheet === before.sheet && !this.answers.isWaiting) {
+      const followed = this.model.followed(selected)
+      if (JSON.stringify(followed) !== JSON.stringify(this.model.selection)) this.select(followed, false)
+    }
     this.followEditor(update)
     this.cellTools.take(update)
     if (update.view !== undefined && update.view.sheet !== before.sheet) this.turned(before.sheet)
@@ -507,7 +513,8 @@ export class SheetPage {
     if (!this.act({ do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout })) return
     this.entered.set(this.connection.last, { target, text })
     const at = this.model.position(target.cell)
-    if (at === null || target.sheet !== this.model.view.sheet || text.startsWith('=')) return
+    // Without a connection no value comes, and an empty cell would look like a lost formula.
+    if (at === null || target.sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
     const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
     this.model.put({ ...known, text })
     this.grid.draw(true)

@@ -33,7 +33,7 @@ impl SheetDocument {
     /// The same as for [`Self::type_into`], and [`EditError::TooLarge`] if there are too many cells.
     pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<Edit, EditError> {
         let mut edit = self.begin();
-        self.type_within(&mut edit, sheet, typed)?;
+        self.type_within(&mut edit, sheet, typed, Typed::parse_all)?;
         Ok(edit)
     }
 
@@ -91,7 +91,10 @@ impl SheetDocument {
         {
             return Err(EditError::TooLarge);
         }
-        self.type_within(edit, sheet, typed)?;
+        // A program's value must not depend on the others in its request.
+        self.type_within(edit, sheet, typed, |texts, context| {
+            texts.iter().map(|text| Typed::parse(text, context)).collect()
+        })?;
         self.put_contents(edit, sheet, exact)
     }
 
@@ -123,13 +126,14 @@ impl SheetDocument {
         edit: &mut Edit,
         sheet: &str,
         typed: &[(Position, &str)],
+        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<Typed>,
     ) -> Result<(), EditError> {
         if typed.len() > SHEET_CELLS_MAX || typed.iter().any(|(_, text)| text.len() > CELL_TEXT_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
         let here = self.sheet(sheet)?;
         let texts: Vec<&str> = typed.iter().map(|(_, text)| *text).collect();
-        let parsed = Typed::parse_all(&texts, self.workbook.input_context()).into_iter().zip(typed);
+        let parsed = parse(&texts, self.workbook.input_context()).into_iter().zip(typed);
         let parsed = parsed.map(|(parsed, (at, text))| {
             let format = here.key_at(at.row, at.col).and_then(|key| here.number_format(key));
             let is_text = !text.is_empty() && keeps_text(format);
