@@ -16,7 +16,7 @@ const STEPS: [(&str, &str, &[&str], &str); 11] = [
     ("A3", "20", &["Return"], r#"{"do":"set_values","range":"A3","values":[[20]]}"#),
     ("B1", "=A1*2", &["Return"], r#"{"do":"type","at":"B1","text":"=A1*2"}"#),
     ("B1", "", &["shift+Down", "shift+Down", "ctrl+d"], r#"{"do":"fill","range":"B1:B3","axis":"rows"}"#),
-    ("A4", "=sum(a1:b3", &["Return"], r#"{"do":"type","at":"A4","text":"=sum(a1:b3"}"#),
+    ("A4", "=SUM(a1:b3", &["Return"], r#"{"do":"type","at":"A4","text":"=SUM(a1:b3"}"#),
     ("A4", "", &["ctrl+b"], r#"{"do":"bold","range":"A4"}"#),
     ("A1", "", &["shift+space", "alt+Down"], r#"{"do":"table","what":"move","range":"1:1","axis":"rows"}"#),
     ("B3", "", &["Delete"], r#"{"do":"clear","range":"B3"}"#),
@@ -27,8 +27,8 @@ const STEPS: [(&str, &str, &[&str], &str); 11] = [
 /// Returns the content and the style of the first cells.
 fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
     let state = curl(&[&format!("{documents}/{id}/content?as=yjs")]);
-    let document = SheetDocument::load(1, &state).unwrap();
-    let (workbook, sheet) = (document.workbook(), document.workbook().sheets().first().unwrap());
+    let document = SheetDocument::load(1, &state).expect("a workbook");
+    let (workbook, sheet) = (document.workbook(), document.workbook().sheets().first().expect("a sheet"));
     let keys = (0..4).flat_map(|row| (0..3).filter_map(move |col| sheet.key_at(row, col)));
     keys.map(|key| (workbook.typed(sheet, key), format!("{:?}", sheet.style(key)))).collect()
 }
@@ -58,7 +58,7 @@ fn window_page_and_api_end_with_the_same_workbook() {
 
     let api = cells(&documents, "api");
     let typed: Vec<&str> = api.iter().map(|(typed, _)| typed.as_str()).collect();
-    assert_eq!(typed, ["$30", "=A1*2", "done", "10", "=A2*2", "", "20", "=A3*2", "", "=SUM(A1:B3)", "", ""]);
+    assert_eq!(typed, ["30", "=A1*2", "done", "10", "=A2*2", "", "20", "=A3*2", "", "=SUM(A1:B3)", "", ""]);
     for id in ["window", "page"] {
         shared::testing::wait::until("the last step has arrived", || cells(&documents, id)[2].0 == "done");
         assert_eq!(cells(&documents, id), api, "{id}");

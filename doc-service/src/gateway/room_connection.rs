@@ -111,7 +111,8 @@ impl RoomConnection {
         self.received.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Waits until a message can be sent. If the room is gone, it waits for ever: [`RoomConnection::next`] tells that.
+    /// Waits until a message can be sent. If the room is gone, it waits for ever: [`RoomConnection::next`]
+    /// tells that.
     pub async fn ready(&self) {
         if self.to_room.reserve().await.is_err() {
             std::future::pending::<()>().await;

@@ -78,7 +78,10 @@ pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, 
             let refusal = HttpError::method_not_allowed(format!("this address takes {}", resource.methods()));
             ([(ALLOW, resource.methods())], refusal).into_response()
         }
-        Some((id, resource)) => answer(&programs, id, resource, request).await.into_response(),
+        // Without this header, the router would name the methods of `/documents/{*id}`.
+        Some((id, resource)) => {
+            ([(ALLOW, resource.methods())], answer(&programs, id, resource, request).await).into_response()
+        }
         None => next.run(request).await,
     }
 }

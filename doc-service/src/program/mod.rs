@@ -8,7 +8,8 @@
 //! # Layout
 //!
 //! - [`call`]: requests, answers and errors. `commands`: reads commands, and names the field that is wrong.
-//! - `session`: the task of one document. `receipts`: `Idempotency-Key` and `If-Match` among several services.
+//! - `session`: the task of one document. `receipts`: `Idempotency-Key` and `If-Match` among several
+//!   services.
 //! - `replica`: the document. `workbook`, `text`: the work on each kind.
 
 pub mod call;

@@ -1,9 +1,9 @@
 //! Keeps in the cluster what several services must agree on about the writes of programs.
 //!
-//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It has the answer, and until
-//! the edit is saved also its Yjs update. A repeated request publishes the same bytes again, which changes
-//! nothing where they have arrived. Receipts lie in the slot of their document, so they are saved no later
-//! than the edit.
+//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It has the answer, and
+//! until the edit is saved also its Yjs update. A repeated request publishes the same bytes again, which
+//! changes nothing where they have arrived. Receipts lie in the slot of their document, so they are saved no
+//! later than the edit.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -89,8 +89,8 @@ fn encoded(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
     [&serde_json::to_vec(receipt).unwrap_or_default()[..], b"\n", update].concat()
 }
 
-/// Claims a revision for a conditional write. Returns false if another service has claimed it, and this one has
-/// not heard of that write yet.
+/// Claims a revision for a conditional write. Returns false if another service has claimed it, and this one
+/// has not heard of that write yet.
 pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
     let claim =
         Command::new("SET").key(id.revision_key(revision)).arg("claimed").arg("NX").arg("PX").int(CLAIM_MS);

@@ -119,8 +119,8 @@ impl Replica {
         Err(Problem::new(StatusCode::NOT_ACCEPTABLE, "format", self.formats()))
     }
 
-    /// Makes the edit of a write. `is_conditional` is true if the program has seen the current revision. After
-    /// an error, a part of the edit may be in the replica.
+    /// Makes the edit of a write. `is_conditional` is true if the program has seen the current revision.
+    /// After an error, a part of the edit may be in the replica.
     pub(super) fn write(
         &mut self,
         mut user: User,

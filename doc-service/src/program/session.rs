@@ -301,7 +301,8 @@ impl Session {
             let replica = self.replica.as_mut().ok_or_else(broken)?;
             match Message::decode_long(&message) {
                 Ok(Message::SyncStep2(update) | Message::Update(update)) => {
-                    if replica.receive(update).map_err(|_| broken())? != Applied::Known {
+                    let applied = replica.receive(update).map_err(|_| broken())?;
+                    if applied != Applied::Known {
                         self.grow(update);
                     }
                 }

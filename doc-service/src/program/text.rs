@@ -22,8 +22,8 @@ use crate::save::merge::Written;
 const CHANGES_MAX: usize = 64;
 const CHANGES_BYTES_MAX: usize = 1024 * 1024;
 
-/// A text, with the states in which programs have read it. A new text is merged as the difference from the one
-/// that it is most like. So what people have typed since the program read the text stays.
+/// A text, with the states in which programs have read it. A new text is merged as the difference from the
+/// one that it is most like. So what people have typed since the program read the text stays.
 pub(super) struct TextReplica {
     pub(super) document: TextDocument,
     /// The text that a program has read or written last.

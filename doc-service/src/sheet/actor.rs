@@ -58,7 +58,7 @@ pub(super) enum ToSheet {
     /// A browser joins.
     Join(Rights, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// A message of a browser. The answer is the time that it took.
-    Ask(SheetClientId, Numbered, oneshot::Sender<Duration>),
+    Ask(SheetClientId, Box<Numbered>, oneshot::Sender<Duration>),
     /// The rights of a browser have changed.
     Allow(SheetClientId, Rights),
     /// A browser sent something that is not understood.
@@ -268,6 +268,7 @@ impl Actor {
                 }
             }
             ToSheet::Ask(client, asked, reply) => {
+                let asked = *asked;
                 let generation = self.session.generation();
                 self.carry_out(Deferred { client, asked, reply, generation, since: Instant::now() });
             }

@@ -1,7 +1,8 @@
 //! The layouts that browsers have seen: which row and column stood where.
 //!
 //! A person writes `=SUM(A1:A3)` while a colleague inserts a row above. The page says which layout it showed,
-//! so the formula gets the cells that the person meant, even if it is entered before the page hears of the row.
+//! so the formula gets the cells that the person meant, even if it is entered before the page hears of the
+//! row.
 
 use std::collections::VecDeque;
 
@@ -42,8 +43,8 @@ impl Layouts {
         self.seen.iter().find(|(known, _)| *known == id).map(|(_, layout)| layout)
     }
 
-    /// Rewrites the formula of a command that was written in the layout `seen`. Refuses it if nobody knows any
-    /// more which cells its addresses meant.
+    /// Rewrites the formula of a command that was written in the layout `seen`. Refuses it if nobody knows
+    /// any more which cells its addresses meant.
     pub(super) fn follow(&mut self, command: &mut Command, seen: u64, now: &Workbook) -> Result<(), Refusal> {
         if command.operation.formula().is_none() || seen == self.current(now) {
             return Ok(());

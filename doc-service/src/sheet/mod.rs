@@ -37,8 +37,9 @@
 //!
 //! ## To the browser
 //!
-//! There is one kind of message. It has only the fields that have changed, see [`view_update::ViewUpdate`]. The service
-//! makes the next one when the last one was sent. So a slow browser gets the latest state, and not a queue.
+//! There is one kind of message. It has only the fields that have changed, see [`view_update::ViewUpdate`].
+//! The service makes the next one when the last one was sent. So a slow browser gets the latest state, and
+//! not a queue.
 //!
 //! `done` is the number of the last action that was carried out or refused. `saved` is the number of the last
 //! one that is saved: on the disk of every server that could take over.

@@ -51,7 +51,7 @@ impl Place {
     /// If the sheet has ended, its outbox has the reason.
     pub async fn ask(&self, asked: Numbered) -> Duration {
         let (reply, took) = oneshot::channel();
-        let _ = self.sheet.send(ToSheet::Ask(self.id, asked, reply)).await;
+        let _ = self.sheet.send(ToSheet::Ask(self.id, Box::new(asked), reply)).await;
         took.await.unwrap_or_default()
     }
 

@@ -72,7 +72,7 @@ async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
     ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "Program"))
         .await;
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
-    assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["'007", "'=A1"]]));
+    assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["007", "'=A1"]]));
     write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
     assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value is read by itself");
     write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
@@ -111,10 +111,10 @@ fn a_refused_request_changes_nothing_and_names_the_field() {
     let typed = json!({ "do": "type", "at": "A1", "text": "first" });
     let appended = json!({ "do": "append", "text": "first" });
     for (path, body, status, pointer) in [
-        ("shop/edits", json!([typed, { "do": "type", "at": "A2", "text": "=1+*" }]), 422, "/1"),
+        ("shop/edits", json!([typed, { "do": "type", "at": "A2", "text": "=1)" }]), 422, "/1"),
         ("shop/edits", json!([typed, { "do": "clear", "range": "A1", "sheet": "No" }]), 422, "/1/sheet"),
         ("shop/edits", json!([{ "do": "format", "range": "A1", "change": { "fill": "red" } }]), 422, "/0"),
-        ("shop/values/A1", json!({ "values": [["first", "=1+*"]] }), 422, "/values/0/1"),
+        ("shop/values/A1", json!({ "values": [["first", "=1)"]] }), 422, "/values/0/1"),
         ("shop/values/A1:B1", json!({ "values": [[1, 2, 3]] }), 422, "/values"),
         ("shop/rows", json!({ "values": [[1]], "shet": "Prices" }), 400, "/shet"),
         ("plan/edits", json!([appended, { "do": "delete", "find": "second" }]), 422, "/1"),

@@ -316,7 +316,7 @@ fn bad_requests_are_answered_with_words() {
     {
         let answer = stage.service.request("POST", "/documents", body).unwrap();
         let said = answer.starts_with(&format!("HTTP/1.1 {status} "))
-            && answer.contains(r#"{"error":""#)
+            && answer.contains(r#""detail":""#)
             && !answer.contains("Failed to");
         assert!(said, "{}: {answer}", &body[..body.len().min(40)]);
     }

@@ -57,7 +57,7 @@ fn on_loopback_programs_pass_and_pages_of_others_do_not() {
     let preflight = send(&address, "OPTIONS", "/documents/notes", &[app, asks], None);
     assert_eq!(preflight.status, 204);
     for header in
-        ["allow-origin: https://app.example", "allow-methods: GET, POST, PATCH, DELETE", "authorization"]
+        ["allow-origin: https://app.example", "allow-methods: GET, POST, PUT, PATCH, DELETE", "authorization"]
     {
         assert!(preflight.head.contains(header), "{header}: {preflight:?}");
     }

@@ -108,7 +108,7 @@ fn a_reader_who_changes_the_shared_filter_goes_on_with_one_of_their_own() {
 #[test]
 fn several_columns_are_fitted_by_one_command_that_one_undo_takes_back() {
     let mut fixture = Fixture::with("a\tb\tc\td");
-    let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().into_iter().collect::<Vec<_>>();
+    let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().collect::<Vec<_>>();
     fixture.run(json!({"do": "table", "what": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
     assert_eq!(widths(&fixture), [(0, 24.0), (1, 81.0), (2, 1000.0)]);
     fixture.run(json!({"do": "undo"})).unwrap();

@@ -73,12 +73,9 @@ impl Binding {
             let binding = binding.upgrade()?;
             let operation = match asked {
                 Asked::Remove(rule) => Operation::RemoveRule { rule },
-                Asked::Add { test, values, shade } => Operation::AddRule {
-                    range: range.into(),
-                    test,
-                    values: values.into(),
-                    style: shade.style().into(),
-                },
+                Asked::Add { test, values, shade } => {
+                    Operation::AddRule { range: range.into(), test, values, style: shade.style().into() }
+                }
             };
             match binding.run_now(&sheet, operation) {
                 Ok(outcome) => binding.show_outcome(outcome),

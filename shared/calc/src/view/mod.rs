@@ -4,7 +4,7 @@
 //!
 //! - [`rendered`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
 //! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
-//! - [`chart`]: pictures.
+//! - [`chart`]: the pictures of charts.
 //! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
 //! - [`validation`]: lists from which people choose the content of cells.
 //! - `fit`: the longest texts of a column. [`region`]: the table around a cell.
