@@ -96,7 +96,7 @@ impl Component for SheetPage {
             let _ = notes.send(SheetEvent::Computed);
         });
         if let Err(error) = &evaluator {
-            tracing::error!(%error, "no thread for the calculator");
+            tracing::error!(%error, "no thread for formulas");
             let _ = sender.output(PageOutput::Notice("Formulas cannot be computed right now.".into()));
         }
         let notes = sender.command_sender().clone();

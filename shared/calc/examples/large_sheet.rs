@@ -34,11 +34,11 @@ fn main() {
     let mut ana = SheetDocument::new(7).expect("a sheet");
     let sheet = ana.workbook().sheets()[0].id().clone();
     let first = CellRange::cell(Position::default());
-    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).expect("a calculator");
+    let mut evaluator = EvaluatorClient::spawn_with(None, || {}).expect("an evaluator");
     evaluator.load(ana.workbook());
 
     let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("a paste"));
-    step("calculator", || evaluator.follow(ana.workbook(), &pasted.changes));
+    step("evaluator", || evaluator.follow(ana.workbook(), &pasted.changes));
     let bytes: usize = pasted.updates.iter().map(Vec::len).sum();
     println!("{:>14} {bytes} bytes in {} updates", "", pasted.updates.len());
     let mut ben = SheetDocument::new(8).expect("a sheet");

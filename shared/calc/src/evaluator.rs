@@ -88,6 +88,8 @@ impl Evaluator {
     }
 
     fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed> {
+        // The last workbook may be that of somebody else, whose memory must not count against this one.
+        self.engine = None;
         let mut engine = IronCalc::new()?;
         engine.load(workbook)?;
         let formulas = |cells: &BTreeMap<(u32, u32), Input>| {

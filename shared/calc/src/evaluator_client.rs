@@ -19,12 +19,16 @@ use rustidocs_sheet::{Cell, Change, SheetId, Workbook};
 use super::STACK_BYTES;
 use super::evaluator::{Batch, Computed, Evaluator, Outcome};
 use super::input::{CellInput, Input, WorkbookInput};
-use super::process::{EngineProcess, ProcessHandle, Program};
+use super::pool::PoolClient;
+use super::process::{Canceller, Program};
 use super::value::{LIMIT_ERROR, Value, Values};
 
 /// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
 /// which takes the caller less time.
 const EDITED_CELLS_MAX: usize = 2_000;
+
+/// Time without work after which the thread of an evaluator ends. The next change starts another one.
+const THREAD_KEPT: Duration = Duration::from_secs(1);
 
 /// An evaluator. Dropping it stops its calculation.
 pub struct EvaluatorClient {
@@ -38,7 +42,9 @@ struct Shared {
     arrived: Condvar,
     latest: Mutex<Latest>,
     computed: Condvar,
-    process: ProcessHandle,
+    canceller: Canceller,
+    /// The thread holds this lock as long as it runs.
+    worker: Mutex<Worker>,
 }
 
 #[derive(Default)]
@@ -57,6 +63,7 @@ struct Inbox {
     generation: u64,
     /// True if the last workbook had no formulas. Then the worker has not kept it.
     is_forgotten: bool,
+    has_thread: bool,
     ends: bool,
 }
 
@@ -86,19 +93,26 @@ impl EvaluatorClient {
             arrived: Condvar::new(),
             latest: Mutex::default(),
             computed: Condvar::new(),
-            process: ProcessHandle::default(),
+            canceller: Canceller::default(),
+            worker: Mutex::new(Worker {
+                on_values: Box::new(on_values),
+                engine: program
+                    .map_or_else(|| Running::Here(None), |it| Running::Elsewhere(PoolClient::new(it))),
+                workbook: Arc::default(),
+                formulas: 0,
+                has_new_formulas: false,
+            }),
         });
-        let worker = Worker {
-            shared: shared.clone(),
-            program,
-            engine: None,
-            workbook: Arc::default(),
-            formulas: 0,
-            has_new_formulas: false,
-        };
-        let thread = std::thread::Builder::new().name("calculator".to_owned()).stack_size(STACK_BYTES);
-        thread.spawn(move || worker.run(&on_values))?;
+        shared.wake(&mut shared.inbox.lock())?;
         Ok(EvaluatorClient { shared, handed: 0 })
+    }
+
+    /// Makes the evaluator look at its inbox. If there is no thread for it, the next change tries again.
+    fn wake(&self, inbox: &mut Inbox) {
+        inbox.generation = self.handed;
+        if let Err(error) = self.shared.wake(inbox) {
+            tracing::error!(%error, "there is no thread for formulas");
+        }
     }
 
     /// Gives the evaluator a whole workbook.
@@ -109,9 +123,8 @@ impl EvaluatorClient {
         inbox.edits.clear();
         let before = inbox.load.replace(workbook);
         inbox.is_forgotten = false;
-        inbox.generation = self.handed;
+        self.wake(&mut inbox);
         drop(inbox);
-        self.shared.arrived.notify_one();
         drop(before);
     }
 
@@ -144,9 +157,8 @@ impl EvaluatorClient {
         }
         inbox.edits.extend(edits);
         self.handed += 1;
-        inbox.generation = self.handed;
+        self.wake(&mut inbox);
         drop(inbox);
-        self.shared.arrived.notify_one();
     }
 
     /// Returns the latest values. They may not include the latest edits.
@@ -177,15 +189,26 @@ impl Drop for EvaluatorClient {
     fn drop(&mut self) {
         self.shared.inbox.lock().ends = true;
         self.shared.arrived.notify_one();
-        self.shared.process.end();
+        self.shared.canceller.cancel();
+    }
+}
+
+impl Shared {
+    fn wake(self: &Arc<Shared>, inbox: &mut Inbox) -> std::io::Result<()> {
+        if !inbox.has_thread {
+            let shared = self.clone();
+            let thread = std::thread::Builder::new().name("evaluator".to_owned()).stack_size(STACK_BYTES);
+            thread.spawn(move || shared.worker.lock().run(&shared))?;
+            inbox.has_thread = true;
+        }
+        self.arrived.notify_one();
+        Ok(())
     }
 }
 
 struct Worker {
-    shared: Arc<Shared>,
-    program: Option<Program>,
-    /// `None` before the first formula, and after the engine has ended.
-    engine: Option<Running>,
+    on_values: Box<dyn Fn() + Send>,
+    engine: Running,
     /// The engine's current workbook. A new engine gets all of it.
     workbook: Arc<WorkbookInput>,
     /// Number of formulas in it.
@@ -199,25 +222,37 @@ struct Ended;
 
 /// The running engine: on this thread, or in another process.
 enum Running {
-    Here(Box<Evaluator>),
-    Elsewhere(EngineProcess),
+    /// `None` before the first formula, and after the engine has failed.
+    Here(Option<Box<Evaluator>>),
+    Elsewhere(PoolClient),
+}
+
+impl Running {
+    /// Frees the engine's workbook.
+    fn forget(&mut self) {
+        match self {
+            Running::Here(evaluator) => *evaluator = None,
+            Running::Elsewhere(pool) => pool.forget(),
+        }
+    }
 }
 
 impl Worker {
-    fn run(mut self, on_values: &impl Fn()) {
+    fn run(&mut self, shared: &Shared) {
         loop {
-            let mut inbox = self.shared.inbox.lock();
+            let mut inbox = shared.inbox.lock();
             let idle = |inbox: &mut Inbox| inbox.load.is_none() && inbox.edits.is_empty() && !inbox.ends;
-            self.shared.arrived.wait_while(&mut inbox, idle);
-            if inbox.ends {
+            shared.arrived.wait_while_for(&mut inbox, idle, THREAD_KEPT);
+            if inbox.ends || idle(&mut inbox) {
+                inbox.has_thread = false;
                 return;
             }
             let (load, edits) = (inbox.load.take(), std::mem::take(&mut inbox.edits));
             let generation = inbox.generation;
             drop(inbox);
-            let values = self.compute(load, edits);
+            let values = self.compute(shared, load, edits);
             let is_new = values.is_some();
-            let mut latest = self.shared.latest.lock();
+            let mut latest = shared.latest.lock();
             latest.generation = generation;
             let before = values.map(|mut values| {
                 values.generation = generation;
@@ -225,21 +260,22 @@ impl Worker {
             });
             drop(latest);
             drop(before);
-            self.shared.computed.notify_all();
+            shared.computed.notify_all();
             if is_new {
-                on_values();
+                (self.on_values)();
             }
         }
     }
 
     /// Forgets a workbook without formulas. Returns false if there are edits of it already.
-    fn forget(&mut self) -> bool {
-        let mut inbox = self.shared.inbox.lock();
+    fn forget(&mut self, shared: &Shared) -> bool {
+        let mut inbox = shared.inbox.lock();
         let is_forgotten = inbox.load.is_none() && inbox.edits.is_empty();
         inbox.is_forgotten |= is_forgotten;
         drop(inbox);
         if is_forgotten {
-            (self.workbook, self.formulas, self.engine) = (Arc::default(), 0, None);
+            (self.workbook, self.formulas) = (Arc::default(), 0);
+            self.engine.forget();
         }
         is_forgotten
     }
@@ -247,12 +283,13 @@ impl Worker {
     /// Returns the new values, or `None` if they are still the same.
     fn compute(
         &mut self,
+        shared: &Shared,
         load: Option<Workbook>,
         edits: BTreeMap<(SheetId, usize, usize), Input>,
     ) -> Option<Values> {
         let is_new = load.is_some();
         if let Some(workbook) = load {
-            if edits.is_empty() && !has_formulas(&workbook) && self.forget() {
+            if edits.is_empty() && !has_formulas(&workbook) && self.forget(shared) {
                 return Some(Values::default());
             }
             self.workbook = Arc::new(WorkbookInput::of(&workbook));
@@ -276,27 +313,22 @@ impl Worker {
             changed.push((place, CellInput { row, col, input }));
         }
         if self.formulas == 0 {
-            self.engine = None;
-            self.forget();
+            self.engine.forget();
+            self.forget(shared);
             return Some(Values::default());
         }
-        let batch = if is_new || self.engine.is_none() {
-            Batch { load: Some(self.workbook.clone()), edits: Vec::new() }
-        } else {
-            Batch { load: None, edits: changed }
-        };
-        match self.ask_like_others(batch) {
+        match self.ask_like_others(shared, (!is_new).then_some(changed)) {
             Ok(Outcome { values, is_partial: false }) => Some(self.by_cell(Values::default(), values)),
             Ok(Outcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
             Ok(Outcome { values, .. }) => {
-                let mut kept = Values::clone(&self.shared.latest.lock().values);
+                let mut kept = Values::clone(&shared.latest.lock().values);
                 for (sheet, key) in removed {
                     kept.sheets.entry(sheet).or_default().remove(&key);
                 }
                 Some(self.by_cell(kept, values))
             }
             Err(Ended) => {
-                self.engine = None;
+                self.engine.forget();
                 let error =
                     |(sheet, row, col)| Computed { sheet, row, col, value: Value::Error(LIMIT_ERROR.into()) };
                 Some(self.by_cell(Values::default(), self.workbook.formulas().map(error)))
@@ -306,37 +338,41 @@ impl Worker {
 
     /// Of two arrays that need the same cell, the engine shows the one that it got first. All people must see
     /// the same, so it then gets the workbook anew.
-    fn ask_like_others(&mut self, batch: Batch) -> Result<Outcome, Ended> {
-        self.has_new_formulas &= batch.load.is_none();
-        self.has_new_formulas |= batch.edits.iter().any(|(_, cell)| cell.input.is_formula());
-        let outcome = self.ask(batch)?;
+    fn ask_like_others(
+        &mut self,
+        shared: &Shared,
+        edits: Option<Vec<(usize, CellInput)>>,
+    ) -> Result<Outcome, Ended> {
+        let outcome = self.ask(shared, edits)?;
         let is_blocked = |one: &Computed| matches!(&one.value, Value::Error(error) if error == "#SPILL!");
         if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
-            return self.ask_like_others(Batch { load: Some(self.workbook.clone()), edits: Vec::new() });
+            return self.ask(shared, None);
         }
         Ok(outcome)
     }
 
-    /// Asks the engine for values.
-    fn ask(&mut self, batch: Batch) -> Result<Outcome, Ended> {
-        if self.engine.is_none() {
-            self.engine = Some(match &self.program {
-                None => Running::Here(Box::default()),
-                Some(program) => match EngineProcess::start(program, &self.shared.process) {
-                    Ok(process) => Running::Elsewhere(process),
-                    Err(error) => {
-                        tracing::error!(%error, program = %program.path.display(), "no calculator");
-                        return Err(Ended);
-                    }
-                },
-            });
-        }
-        match self.engine.as_mut().ok_or(Ended)? {
+    /// Asks the engine for values. It gets only the edits if there are some, and if it has the workbook.
+    fn ask(&mut self, shared: &Shared, edits: Option<Vec<(usize, CellInput)>>) -> Result<Outcome, Ended> {
+        let batch = |has_workbook: bool| match edits.filter(|_| has_workbook) {
+            Some(edits) => {
+                self.has_new_formulas |= edits.iter().any(|(_, cell)| cell.input.is_formula());
+                Batch { load: None, edits }
+            }
+            None => {
+                self.has_new_formulas = false;
+                Batch { load: Some(self.workbook.clone()), edits: Vec::new() }
+            }
+        };
+        match &mut self.engine {
             Running::Here(evaluator) => {
-                let computed = catch_unwind(AssertUnwindSafe(|| evaluator.compute(batch)));
+                let batch = batch(evaluator.is_some());
+                let computed =
+                    catch_unwind(AssertUnwindSafe(|| evaluator.get_or_insert_default().compute(batch)));
                 computed.map_err(|_| Ended)?.map_err(|_| Ended)
             }
-            Running::Elsewhere(process) => process.compute(&batch).map_err(|_| Ended),
+            Running::Elsewhere(pool) => pool
+                .with_process(|process, is_own| shared.canceller.compute(process, &batch(is_own)))
+                .map_err(|_| Ended),
         }
     }
 

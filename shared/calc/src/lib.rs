@@ -29,6 +29,7 @@
 //! - [`value`]: values of cells.
 //! - [`evaluator`]: an engine together with its workbook. It limits the size of the result.
 //! - [`process`]: an evaluator in a separate process, with limited memory and time. [`wire`]: their messages.
+//! - `pool`: these processes, shared by all workbooks.
 //! - [`evaluator_client`]: computes changes without blocking the caller. It restarts an engine that has
 //!   ended.
 //! - [`view`]: all that is derived from values.
@@ -39,6 +40,7 @@ pub mod evaluator_client;
 pub mod input;
 pub mod ironcalc;
 mod partial_recalculation;
+mod pool;
 pub mod process;
 mod rewrite;
 pub mod subtotals;

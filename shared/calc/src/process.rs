@@ -24,7 +24,7 @@ use super::{STACK_BYTES, wire};
 
 /// Argument that starts a program as an evaluator. Two limits follow: bytes of memory, and seconds for each
 /// calculation.
-pub const FLAG: &str = "--calculator";
+pub const FLAG: &str = "--evaluator";
 
 /// Exit code after a calculation that took too long or returned too much.
 const EXIT_LIMIT: u8 = 3;
@@ -42,7 +42,7 @@ static PROGRAM: OnceLock<Program> = OnceLock::new();
 pub type Work = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
 
 /// A program that can run as an evaluator, and its limits.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Program {
     /// Path of the program.
     pub path: PathBuf,
@@ -140,22 +140,21 @@ fn read_all(to_main: &SyncSender<Vec<u8>>) {
     std::process::exit(0);
 }
 
-/// A running engine process.
+/// A running engine process. It ends when this is dropped.
 pub struct EngineProcess {
     input: ChildStdin,
     output: ChildStdout,
-    handle: ProcessHandle,
+    child: Arc<Mutex<Child>>,
 }
 
-/// Handle that ends the process from another thread.
-#[derive(Clone, Default)]
-pub struct ProcessHandle(Arc<Mutex<Held>>);
+/// Ends a calculation from another thread.
+#[derive(Default)]
+pub(crate) struct Canceller(Mutex<Watched>);
 
 #[derive(Default)]
-struct Held {
-    child: Option<Child>,
-    /// True if no more values are needed. A process that is just starting then ends too.
-    over: bool,
+struct Watched {
+    child: Option<Arc<Mutex<Child>>>,
+    is_cancelled: bool,
 }
 
 impl EngineProcess {
@@ -164,8 +163,8 @@ impl EngineProcess {
     /// # Errors
     ///
     /// The system cannot run the program, or gives no pipes to it.
-    pub fn start(program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
-        EngineProcess::start_as(FLAG, program, handle)
+    pub fn start(program: &Program) -> Result<EngineProcess> {
+        EngineProcess::start_as(FLAG, program)
     }
 
     /// Starts the process for the work that belongs to this flag, see [`serve_as`].
@@ -173,20 +172,18 @@ impl EngineProcess {
     /// # Errors
     ///
     /// The system cannot run the program, or gives no pipes to it.
-    pub fn start_as(flag: &str, program: &Program, handle: &ProcessHandle) -> Result<EngineProcess> {
+    pub fn start_as(flag: &str, program: &Program) -> Result<EngineProcess> {
         let mut command = Command::new(&program.path);
         command.arg(flag).arg(program.memory_bytes.to_string()).arg(program.seconds.to_string());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.spawn()?;
-        let pipes = child.stdin.take().zip(child.stdout.take());
-        let mut held = handle.0.lock();
-        if held.over {
-            let _ = child.kill();
-        }
-        held.child = Some(child);
-        drop(held);
-        let (input, output) = pipes.ok_or(ErrorKind::BrokenPipe)?;
-        Ok(EngineProcess { input, output, handle: handle.clone() })
+        let (input, output) = child.stdin.take().zip(child.stdout.take()).ok_or(ErrorKind::BrokenPipe)?;
+        Ok(EngineProcess { input, output, child: Arc::new(Mutex::new(child)) })
+    }
+
+    /// Returns false if the process has ended.
+    pub(crate) fn is_alive(&self) -> bool {
+        matches!(self.child.lock().try_wait(), Ok(None))
     }
 
     /// Sends a batch and waits for the values. The process limits its own time.
@@ -212,23 +209,34 @@ impl EngineProcess {
 
 impl Drop for EngineProcess {
     fn drop(&mut self) {
-        if let Some(mut child) = self.handle.0.lock().child.take() {
-            let _ = child.kill();
-            let ended = child.wait();
-            tracing::debug!(?ended, "a calculator's process has ended");
-        }
+        let mut child = self.child.lock();
+        let _ = child.kill();
+        let ended = child.wait();
+        tracing::debug!(?ended, "the process of an evaluator has ended");
     }
 }
 
-impl ProcessHandle {
-    /// Ends the process, and all that are started later with this handle. A thread that waits for values gets
-    /// an error.
-    pub fn end(&self) {
-        let mut held = self.0.lock();
-        held.over = true;
-        if let Some(child) = &mut held.child {
-            let _ = child.kill();
+impl Canceller {
+    /// Computes a batch, unless it is cancelled before or meanwhile. The process may have been ended then.
+    pub(crate) fn compute(&self, process: &mut EngineProcess, batch: &Batch) -> Result<Outcome> {
+        self.watch(Some(process.child.clone()))?;
+        let outcome = process.compute(batch);
+        self.watch(None).and(outcome)
+    }
+
+    /// Ends the running calculation, and refuses all later ones.
+    pub(crate) fn cancel(&self) {
+        let mut watched = self.0.lock();
+        watched.is_cancelled = true;
+        if let Some(child) = watched.child.take() {
+            let _ = child.lock().kill();
         }
+    }
+
+    fn watch(&self, child: Option<Arc<Mutex<Child>>>) -> Result<()> {
+        let mut watched = self.0.lock();
+        watched.child = child;
+        if watched.is_cancelled { Err(ErrorKind::Interrupted.into()) } else { Ok(()) }
     }
 }
 
@@ -249,24 +257,4 @@ fn read_frame(input: &mut impl Read) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     input.take(u64::from(len)).read_to_end(&mut bytes)?;
     if bytes.len() < len as usize { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(bytes) }
-}
-
-#[cfg(test)]
-mod tests {
-    use shared::testing::{binary, wait};
-
-    use super::*;
-
-    #[test]
-    fn a_process_that_is_started_when_nobody_wants_values_any_more_ends() {
-        let handle = ProcessHandle::default();
-        handle.end();
-        let started = EngineProcess::start(&Program::new(binary::ours(binary::SERVER)), &handle).unwrap();
-        // Its input is still open, so nothing else ends it.
-        wait::until("it has ended", || {
-            let mut held = handle.0.lock();
-            held.child.as_mut().is_some_and(|child| matches!(child.try_wait(), Ok(Some(_))))
-        });
-        drop(started);
-    }
 }

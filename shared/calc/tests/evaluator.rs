@@ -7,6 +7,7 @@ use std::time::Duration;
 use rustidocs_calc::value::LIMIT_ERROR;
 use rustidocs_calc::{EvaluatorClient, Program};
 use rustidocs_sheet::{Position, SheetDocument};
+use shared::limits::ENGINES_KEPT_MAX;
 use shared::testing::binary::{SERVER, ours};
 use shared::testing::wait;
 
@@ -130,26 +131,44 @@ fn a_value_longer_than_a_cell_may_be_is_not_shown() {
 }
 
 #[test]
-fn a_program_that_is_no_calculator_shows_the_limit() {
+fn a_program_that_is_no_evaluator_shows_the_limit() {
     let mut fixture = Fixture::with(Program::new(PathBuf::from("/nonexistent")));
     fixture.type_down(0, &["=1+1".to_owned()]);
     assert_eq!(fixture.shows(0, 0), LIMIT_ERROR);
 }
 
 #[test]
-fn an_engine_ends_with_its_calculator() {
+fn an_engine_ends_with_its_evaluator() {
     const SECONDS: u64 = 3_599;
     let mut fixture = Fixture::with(Program { seconds: SECONDS, ..Program::new(ours(SERVER)) });
     fixture.type_down(0, &["=MAP(SEQUENCE(1000000),LAMBDA(x,SUM(SEQUENCE(1000000))))".to_owned()]);
-    wait::until("the engine runs", || runs_with_argument(SECONDS));
+    wait::until("the engine runs", || running(SECONDS) == 1);
     drop(fixture);
-    wait::until("the engine has ended", || !runs_with_argument(SECONDS));
+    wait::until("the engine has ended", || running(SECONDS) == 0);
 }
 
-/// Returns true if a child of this process has this last argument.
-fn runs_with_argument(argument: u64) -> bool {
+#[test]
+fn many_workbooks_share_a_few_processes_and_each_gets_its_own_values() {
+    const SECONDS: u64 = 3_598;
+    let program = Program { seconds: SECONDS, ..Program::new(ours(SERVER)) };
+    let mut fixtures: Vec<Fixture> =
+        (0..ENGINES_KEPT_MAX + 8).map(|_| Fixture::with(program.clone())).collect();
+    for (number, fixture) in fixtures.iter_mut().enumerate() {
+        fixture.type_down(0, &[format!("=B1+{number}")]);
+        assert_eq!(fixture.shows(0, 0), number.to_string());
+    }
+    // The last ones still have their processes, and the first ones get those of others.
+    for (number, fixture) in fixtures.iter_mut().enumerate().rev() {
+        fixture.type_down(1, &["100".to_owned()]);
+        assert_eq!(fixture.shows(0, 0), (100 + number).to_string());
+    }
+    assert_eq!(running(SECONDS), ENGINES_KEPT_MAX);
+}
+
+/// Counts the processes that have this last argument.
+fn running(argument: u64) -> usize {
     let processes = std::fs::read_dir("/proc").unwrap().filter_map(Result::ok);
-    let mut lines = processes.filter_map(|process| std::fs::read(process.path().join("cmdline")).ok());
+    let lines = processes.filter_map(|process| std::fs::read(process.path().join("cmdline")).ok());
     let end = format!("\0{argument}\0");
-    lines.any(|line| line.ends_with(end.as_bytes()))
+    lines.filter(|line| line.ends_with(end.as_bytes())).count()
 }

@@ -5,7 +5,7 @@ use std::thread;
 
 use rustidocs_calc::evaluator::{Batch, Computed, Evaluator, Outcome};
 use rustidocs_calc::input::{Input, WorkbookInput};
-use rustidocs_calc::process::{EngineProcess, ProcessHandle};
+use rustidocs_calc::process::EngineProcess;
 use rustidocs_calc::view::export::to_csv;
 use rustidocs_calc::{Program, STACK_BYTES, Values};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
@@ -94,7 +94,7 @@ pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Out
     let batch = Batch { load: Some(workbook.clone()), edits: Vec::new() };
     if let Some(program) = Program::own() {
         let program = Program { seconds, ..program };
-        return EngineProcess::start(&program, &ProcessHandle::default()).ok()?.compute(&batch).ok();
+        return EngineProcess::start(&program).ok()?.compute(&batch).ok();
     }
     let engine = thread::Builder::new().stack_size(STACK_BYTES);
     engine.spawn(move || Evaluator::default().compute(batch)).ok()?.join().ok()?.ok()

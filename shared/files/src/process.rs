@@ -1,7 +1,7 @@
 //! Reads files in a separate process, with limited memory and time. A file may unpack to much more than its
 //! own size, and a defect of a reader ends only that process.
 
-use rustidocs_calc::process::{EngineProcess, ProcessHandle, Program, serve_as};
+use rustidocs_calc::process::{EngineProcess, Program, serve_as};
 use serde::{Deserialize, Serialize};
 use shared::limits::{FILE_BYTES_MAX, FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX};
 use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
@@ -60,7 +60,7 @@ pub fn read_with(
     write_number(&mut request, client);
     write_byte_string(&mut request, &serde_json::to_vec(options).unwrap_or_default());
     write_byte_string(&mut request, file);
-    let answer = EngineProcess::start_as(FLAG, program, &ProcessHandle::default())
+    let answer = EngineProcess::start_as(FLAG, program)
         .and_then(|mut process| process.ask(&request))
         .map_err(|_| FileError::Limit)?;
     imported(&answer).map_err(|_| FileError::Limit)?

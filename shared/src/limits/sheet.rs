@@ -136,9 +136,8 @@ pub const UNDO_STEPS_MAX: usize = 10_000;
 /// Most cells, styles and other entries in these steps together. The last step is always kept.
 pub const UNDO_ENTRIES_MAX: usize = 2 * SHEET_CELLS_MAX;
 
-/// Most sheets that the document service shows to browsers at the same time. Each has a replica, and a
-/// process while it has formulas.
-pub const SHEETS_SHOWN_MAX: usize = 256;
+/// Most sheets that the document service shows to browsers at the same time. Each has a replica.
+pub const SHEETS_SHOWN_MAX: usize = 4_096;
 
 /// Most people in browsers who look at one sheet document.
 pub const SHEET_VIEWERS_MAX: usize = 500;
@@ -199,7 +198,13 @@ pub const CALCULATION_SECONDS_MAX: u64 = 10;
 /// Longest time for which an action waits for values, seconds: the running calculation, and the next one.
 pub const VALUES_WAIT_SECONDS_MAX: u64 = 2 * CALCULATION_SECONDS_MAX;
 
-/// Most sheets that the document service computes at the same time. Others wait.
+/// Most processes for formulas that a program keeps while they have no work. Each takes about 3 MB.
+pub const ENGINES_KEPT_MAX: usize = 32;
+
+/// Most processes that compute formulas at the same time.
+pub const ENGINES_MAX: usize = 256;
+
+/// Most sheets that the document service computes for saves and exports at the same time. Others wait.
 pub const CALCULATIONS_MAX: usize = 4;
 
 /// Most cells of a workbook that formulas fill.
