@@ -21,3 +21,8 @@ pub async fn links(client: &Client, document: &DocumentId) {
 pub async fn deletion(client: &Client, document: &DocumentId) {
     publish(client, CONTROL_CHANNEL, &json!({ "event": "deleted", "document": document.as_str() })).await;
 }
+
+/// Tells all services that a webhook was added or removed.
+pub async fn webhooks(client: &Client) {
+    publish(client, CONTROL_CHANNEL, &json!({ "event": "webhooks" })).await;
+}

@@ -142,8 +142,11 @@ impl FromStr for Format {
 ///
 /// [`ExportError::Damaged`] if the update cannot be loaded, and the errors of [`export`].
 pub fn read(kind: Kind, update: &[u8], format: Format) -> Result<String, ExportError> {
-    let document = Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?;
-    export(&document, format)
+    check(kind, format)?;
+    if kind == Kind::Sheet {
+        return export_workbook(&Workbook::of_state(update).map_err(|_| ExportError::Damaged)?, format);
+    }
+    export(&Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?, format)
 }
 
 /// Checks that a kind of document can be such a file.
@@ -169,8 +172,7 @@ pub fn file(
     sheet: Option<&str>,
 ) -> Result<Exported, ExportError> {
     check_file(kind, format)?;
-    let document = Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?;
-    let workbook = workbook(&document)?;
+    let workbook = Workbook::of_state(update).map_err(|_| ExportError::Damaged)?;
     Ok(file::export(&workbook, &*values(&workbook)?, format, sheet)?)
 }
 
@@ -183,11 +185,7 @@ pub fn file(
 pub fn export(document: &Document, format: Format) -> Result<String, ExportError> {
     check(document.kind(), format)?;
     if document.kind() == Kind::Sheet {
-        let workbook = workbook(document)?;
-        return match format {
-            Format::Csv => csv(&workbook),
-            _ => Ok(to_json(&workbook, &*values(&workbook)?)),
-        };
+        return export_workbook(&Workbook::read(document).map_err(|_| ExportError::Damaged)?, format);
     }
     if format == Format::Text {
         return letters(document);
@@ -213,8 +211,8 @@ fn letters(document: &Document) -> Result<String, ExportError> {
     text::plain(document).map_err(|_| ExportError::Damaged)
 }
 
-fn workbook(document: &Document) -> Result<Workbook, ExportError> {
-    Workbook::read(document).map_err(|_| ExportError::Damaged)
+fn export_workbook(workbook: &Workbook, format: Format) -> Result<String, ExportError> {
+    if format == Format::Csv { csv(workbook) } else { Ok(to_json(workbook, &*values(workbook)?)) }
 }
 
 /// Computes the values of the formulas, in a separate process.

@@ -21,7 +21,7 @@
 //! - [`start`]: starts and stops the service.
 //! - [`http`]: documents by HTTP, and the upgrade to WebSocket.
 //! - [`control`]: documents by RESP only.
-//! - [`program`]: reads and writes for programs without Yjs.
+//! - [`program`]: reads, writes and events for programs without Yjs.
 //! - [`sheet`]: spreadsheets in browsers.
 //! - [`gateway`]: WebSocket clients.
 //! - [`service`]: the state that all endpoints share.
@@ -31,6 +31,7 @@
 //! - [`export`]: documents as text, CSV and JSON. [`memory`]: the bound on the memory of documents.
 //! - [`catalog`]: the list of documents. [`outbox`]: messages that wait for a client, and reasons to close
 //!   its connection. [`announce`]: messages for all services. [`auth`]: rights of clients.
+//! - [`webhooks`]: tells other programs about documents. [`fetch`]: requests to other servers.
 //! - [`local_node`]: the node that runs beside the service.
 //! - [`config`]: the command line. [`log`]: the log. [`metrics`]: counters. [`health`]: tells if edits can be
 //!   saved. [`beat`]: lets timers ring together.
@@ -49,6 +50,7 @@ pub mod config;
 pub mod control;
 pub mod directory;
 pub mod export;
+pub mod fetch;
 pub mod gateway;
 pub mod health;
 pub mod http;
@@ -63,3 +65,4 @@ pub mod save;
 pub mod service;
 pub mod sheet;
 pub mod start;
+pub mod webhooks;

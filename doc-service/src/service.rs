@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rustidocs_document::Kind;
+use rustidocs_document::{DocumentOptions, Kind};
 use shared::client::{Client, ClientError, Command};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX};
 use shared::names::DocumentId;
@@ -59,7 +59,9 @@ impl Service {
         let metrics = Arc::new(Metrics::default());
         let memory = Arc::new(Memory::new(settings.memory));
         let beat = Beat(Instant::now());
+        let catalog = Catalog::new(client.clone());
         let context = Context {
+            catalog: catalog.clone(),
             beat,
             client: client.clone(),
             memory: memory.clone(),
@@ -69,7 +71,6 @@ impl Service {
             idle_after: settings.idle_after,
         };
         let directory = Arc::new(Directory::new(context));
-        let catalog = Catalog::new(client.clone());
         let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
@@ -152,17 +153,19 @@ impl Service {
         task::spawn_blocking(move || make(document)).await.map_err(damaged)?.map_err(CatalogError::from)
     }
 
-    /// Returns the kind of a document that [`Service::read`] finds. Loads nothing.
+    /// Returns kind and options of a document that [`Service::read`] finds. Loads nothing.
     ///
     /// # Errors
     ///
     /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
     /// cluster fails.
-    pub async fn kind(&self, id: &DocumentId) -> Result<Kind, CatalogError> {
+    pub async fn options(&self, id: &DocumentId) -> Result<DocumentOptions, CatalogError> {
         match self.catalog.find(id).await? {
-            Found::Document(meta) => Ok(meta.kind),
+            Found::Document(meta) => Ok(meta.options()),
             // Somebody has begun to write it, and its first save is still to come.
-            Found::Nothing if self.directory.is_open(id) || self.has_content(id).await? => Ok(Kind::Text),
+            Found::Nothing if self.directory.is_open(id) || self.has_content(id).await? => {
+                Ok(Kind::Text.into())
+            }
             Found::Nothing | Found::Deleted => Err(CatalogError::Unknown(id.clone())),
         }
     }
@@ -199,7 +202,7 @@ impl Service {
     }
 
     async fn load(&self, id: &DocumentId) -> Result<EncodedDocument, CatalogError> {
-        let found = foreign::take(&self.client, &self.memory, id).await?;
+        let found = foreign::take(&self.catalog, &self.memory, id).await?;
         load::encoded(&self.client, &self.memory, id, found).await
     }
 }

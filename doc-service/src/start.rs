@@ -112,6 +112,7 @@ pub async fn run_until(
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.look().await {
         return Err(error.into());
     }
+    service.catalog.webhooks.load().await;
     tracing::info!("Ready to accept connections on {address}");
     if is_new {
         first_link::print(&service.auth, address, certificate.is_some());
@@ -125,6 +126,7 @@ pub async fn run_until(
         never = revive(node.as_ref(), &service.health) => match never {},
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         never = service.auth.refresh_keys() => match never {},
+        never = service.catalog.webhooks.run() => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
         () = control::serve(programs, requests) => {}

@@ -235,7 +235,7 @@ pub const PERSON_SHEET_VIEWERS_MAX: usize = 250;
 
 const _: () = assert!(
     PERSON_CONNECTIONS_MAX <= ROOM_CLIENTS_MAX / 2
-        && PERSON_SHEETS_MAX <= SHEETS_SHOWN_MAX / 2
+        && PERSON_SHEETS_MAX <= ENGINES_MAX / 2
         && PERSON_SHEET_VIEWERS_MAX <= SHEET_VIEWERS_MAX / 2,
     "one person leaves room for others"
 );
@@ -281,6 +281,9 @@ pub const JWKS_BYTES_MAX: usize = 256 * 1024;
 
 /// Longest name or id of a person in a token, bytes.
 pub const PERSON_BYTES_MAX: usize = 200;
+
+/// Longest author of an edit, bytes of JSON. It has a name, an id and a link, whose characters may be escaped.
+pub const AUTHOR_BYTES_MAX: usize = 8 * PERSON_BYTES_MAX;
 
 /// Most links to one document that are valid at the same time.
 pub const DOCUMENT_LINKS_MAX: usize = 1_000;

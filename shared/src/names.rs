@@ -56,7 +56,7 @@ impl DocumentId {
         Slot::of_key(self.0.as_bytes())
     }
 
-    /// Its sharded channel. Each message is one y-protocols message.
+    /// Its sharded channel. Each message is one y-protocols message. An edit may have its author behind it.
     pub fn channel(&self) -> String {
         format!("doc:{{{self}}}")
     }
@@ -71,7 +71,8 @@ impl DocumentId {
         format!("doc:{{{self}}}:state")
     }
 
-    /// Key of the log, a stream. It has every edit since the snapshot. The field `u` is one Yjs v1 update.
+    /// Key of the log, a stream. It has every edit since the snapshot. The field `u` is one Yjs v1 update,
+    /// and `a` is its author.
     pub fn log_key(&self) -> String {
         format!("doc:{{{self}}}:log")
     }

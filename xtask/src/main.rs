@@ -12,6 +12,7 @@
 //! - [`bench`]: measures speed and size, and compares them with other programs and with goals.
 //! - [`tidy`]: checks rules that neither the compiler nor clippy knows.
 //! - [`child`]: child processes that end with xtask.
+//! - [`openapi`]: the service against its own description.
 //! - [`repository`]: paths in the repository.
 
 use std::process::ExitCode;
@@ -19,6 +20,7 @@ use std::process::ExitCode;
 mod bench;
 mod build;
 mod child;
+mod openapi;
 mod pictures;
 mod repository;
 mod run;
@@ -39,6 +41,7 @@ cargo xtask COMMAND
                      install what tests need, build, run every test, or those of a crate or with such names
   test --all         the same with more random cases and seeds: a run for the night
   test --doc            the examples in the documentation
+  test --openapi        a part of --all: schemathesis sends requests as /openapi.json describes them
   test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba
   sim [meta] [--seeds N] [--from S]
                      simulate a whole cluster, its clients and what goes wrong, a process a seed

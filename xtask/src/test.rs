@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::child::finish;
 use crate::repository::root;
-use crate::{Outcome, build, setup, sim, web};
+use crate::{Outcome, build, openapi, setup, sim, web};
 
 /// Makes random tests try more cases than they do every day: [`shared::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
@@ -30,6 +30,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::build()?;
     if arguments == ["--other-servers"] {
         return on_other_servers();
+    }
+    if arguments == ["--openapi"] {
+        return openapi::test();
     }
     if arguments == ["--doc"] {
         return examples();
@@ -61,7 +64,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
-    if deep { examples().and_then(|()| on_other_servers()) } else { Ok(()) }
+    if deep { examples().and_then(|()| openapi::test()).and_then(|()| on_other_servers()) } else { Ok(()) }
 }
 
 /// Runs the examples in the documentation. nextest cannot.

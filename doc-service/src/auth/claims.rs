@@ -5,6 +5,7 @@
 //! A token for a workspace is for the documents that are listed there. It can create documents, but the
 //! service chooses their ids.
 
+use rustidocs_document::people::Author;
 pub use rustidocs_document::people::Role;
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
@@ -117,6 +118,12 @@ impl Claims {
         let identity = self.identity.as_ref()?;
         let id = identity.id.as_ref().map(|id| format!("id {id}"));
         Some(id.unwrap_or_else(|| Value::Object(self.raw_claims()).to_string()))
+    }
+
+    /// The author of the edits that are made with these rights.
+    pub fn author(&self) -> Author {
+        let Identity { name, id } = self.identity.clone().unwrap_or_default();
+        Author { id, link: self.link.clone(), name }
     }
 
     /// The claims of a token with these rights.

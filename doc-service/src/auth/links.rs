@@ -13,7 +13,7 @@ use shared::rt::rng;
 use super::claims::Role;
 
 /// A link to a document.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Link {
     /// Its id, which is the field in the hash.
     #[serde(default)]

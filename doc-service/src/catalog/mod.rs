@@ -7,13 +7,18 @@
 
 pub mod error;
 
+use std::sync::Arc;
+
 pub use error::CatalogError;
 pub use rustidocs_document::catalog::{Found, Meta, SCHEMA, Search};
 use rustidocs_document::{Kind, catalog};
-use shared::client::Client;
+use shared::client::{Client, Command};
 use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, WORKSPACE_BYTES_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::rt::rng;
+use shared::rt::time::now_ms;
+
+use crate::webhooks::Webhooks;
 
 /// Letters for ids that the service chooses. Without vowels they form no words, and no two letters look
 /// alike.
@@ -24,13 +29,18 @@ const ID_LENGTH: usize = 16;
 /// The documents of a cluster. Checks each request against the limits.
 #[derive(Debug, Clone)]
 pub struct Catalog {
+    /// The programs that are told when a document is created, changed or deleted.
+    pub webhooks: Arc<Webhooks>,
     documents: catalog::Catalog,
+    client: Client,
 }
 
 /// Request to create a document.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct NewDocument {
-    /// `text` or `sheet`.
+    /// `text` or `sheet`. Documents of other Yjs programs are texts.
+    #[schema(value_type = Kind)]
     pub kind: String,
     /// Id; if missing, the service chooses one.
     pub id: Option<String>,
@@ -38,12 +48,21 @@ pub struct NewDocument {
     pub title: Option<String>,
     /// Workspace that lists the document; if missing, the default one.
     pub workspace: Option<String>,
+    /// True if deleted content must stay in a text, for `Y.snapshot`. It cannot be changed later.
+    #[serde(default)]
+    pub keep_deleted: bool,
 }
 
 impl Catalog {
     /// Makes the catalog of the cluster behind this client.
     pub fn new(client: Client) -> Catalog {
-        Catalog { documents: catalog::Catalog::new(client) }
+        let webhooks = Arc::new(Webhooks::new(client.clone()));
+        Catalog { webhooks, documents: catalog::Catalog::new(client.clone()), client }
+    }
+
+    /// The client of its cluster.
+    pub fn client(&self) -> &Client {
+        &self.client
     }
 
     /// Creates a document. If a document with this id was deleted, its deletion mark is removed.
@@ -53,15 +72,35 @@ impl Catalog {
     /// [`CatalogError::Refused`] if the kind, id, title or workspace is invalid, [`CatalogError::Exists`] if
     /// the id is in use, [`CatalogError::Cluster`] if the cluster fails.
     pub async fn create(&self, new: NewDocument) -> Result<Meta, CatalogError> {
-        let kind: Kind = new.kind.parse().map_err(CatalogError::refused)?;
+        self.create_with(new, |_| Vec::new()).await
+    }
+
+    /// Creates a document together with its content, which these commands write.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Catalog::create`].
+    pub async fn create_with(
+        &self,
+        new: NewDocument,
+        content: impl FnOnce(&DocumentId) -> Vec<Command>,
+    ) -> Result<Meta, CatalogError> {
+        let (kind, keep_deleted) = (new.kind.parse().map_err(CatalogError::refused)?, new.keep_deleted);
+        if keep_deleted && kind != Kind::Text {
+            return Err(CatalogError::refused("only a text can keep deleted content"));
+        }
         let id = match new.id {
             Some(id) => id.parse().map_err(CatalogError::refused)?,
             None => new_id()?,
         };
         let title = title(new.title.unwrap_or_else(|| id.to_string()))?;
         let workspace = workspace(new.workspace)?;
-        let created = self.documents.create(&id, kind, &title, &workspace).await?;
-        created.ok_or(CatalogError::Exists(id))
+        let meta = Meta { kind, title, workspace, keep_deleted, ..Meta::of_unknown(&id, now_ms()) };
+        if !self.documents.create(&meta, content(&id)).await? {
+            return Err(CatalogError::Exists(id));
+        }
+        self.webhooks.created(&meta).await;
+        Ok(meta)
     }
 
     /// Gives a text that nobody has created its metadata, unless it has some by now.
@@ -70,8 +109,11 @@ impl Catalog {
     ///
     /// The cluster fails.
     pub async fn adopt(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        let Meta { kind, title, workspace, .. } = Meta::of_unknown(id, 0);
-        Ok(self.documents.create(id, kind, &title, &workspace).await.map(drop)?)
+        let meta = Meta::of_unknown(id, now_ms());
+        if self.documents.create(&meta, Vec::new()).await? {
+            self.webhooks.created(&meta).await;
+        }
+        Ok(())
     }
 
     /// Looks up a document, which may be deleted or missing.
@@ -127,6 +169,7 @@ impl Catalog {
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         meta.title = title(new_title)?;
         self.documents.rename(&meta.id, &meta.title).await?;
+        self.webhooks.changed(&meta).await;
         Ok(meta)
     }
 
@@ -138,16 +181,19 @@ impl Catalog {
     /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
     /// cluster fails.
     pub async fn delete(&self, meta: &Meta) -> Result<(), CatalogError> {
-        Ok(self.documents.delete(&meta.id, &meta.workspace).await?)
+        self.documents.delete(&meta.id, &meta.workspace).await?;
+        self.webhooks.deleted(meta).await;
+        Ok(())
     }
 
-    /// Adds a document to the list of its workspace, or updates its time there.
+    /// Records that the content of a document has changed: moves it to the top of its list.
     ///
     /// # Errors
     ///
     /// [`CatalogError::Cluster`] if the cluster cannot be reached or refuses the command.
-    pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), CatalogError> {
-        Ok(self.documents.list_as(id, workspace, time_ms).await?)
+    pub async fn modified(&self, meta: &Meta, time_ms: u64) -> Result<(), CatalogError> {
+        self.webhooks.changed(meta).await;
+        Ok(self.documents.list_as(&meta.id, &meta.workspace, time_ms).await?)
     }
 }
 

@@ -1,15 +1,16 @@
 //! Carries out requests and publishes the answers.
 
+use rustidocs_document::people::person::Person;
 use serde_json::{Value, json};
-use sha1::{Digest, Sha1};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use super::claim::claim;
 use super::request::{ControlMessage, Op, Request};
 use crate::announce::publish;
+use crate::auth::Claims;
 use crate::catalog::{CatalogError, NewDocument, Search};
-use crate::program::call::{self, Body, Idempotency, NAMELESS, Read, Task, Write};
-use crate::program::{Answer, Call, Problem, Programs};
+use crate::program::call::{Read, Task};
+use crate::program::{Call, Problem, Programs};
 use crate::service::Service;
 
 /// Carries out a request and publishes the answer, if this service is the first to claim it.
@@ -17,6 +18,7 @@ pub async fn answer(programs: &Programs, message: ControlMessage) {
     let service = programs.service();
     let (id, reply, outcome) = match message {
         ControlMessage::Nothing => return,
+        ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
         ControlMessage::Deleted(document) => {
             if let Ok(document) = document.parse() {
                 service.directory.deleted(&document).await;
@@ -66,7 +68,8 @@ async fn is_ours(service: &Service, id: &str) -> bool {
 }
 
 async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
-    let service = programs.service();
+    // Whoever reaches the cluster may do everything.
+    let (service, everybody) = (programs.service(), Claims::of_everybody());
     match op {
         Op::Open { document } => {
             let id = document_id(&document)?;
@@ -81,8 +84,9 @@ async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
             answer["channel"] = id.channel().into();
             Ok(answer)
         }
-        Op::Create { kind, title, document, workspace } => {
-            Ok(json!(service.catalog.create(NewDocument { kind, id: document, title, workspace }).await?))
+        Op::Create { kind, title, document, workspace, keep_deleted } => {
+            let new = NewDocument { kind, id: document, title, workspace, keep_deleted };
+            Ok(json!(service.catalog.create(new).await?))
         }
         Op::List { workspace, search, offset, limit } => {
             let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
@@ -98,32 +102,16 @@ async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
             Ok(json!({ "id": id.as_str() }))
         }
         Op::Values { document, range, rendering, locale } => {
-            ask(programs, &document, call(locale, Task::Read(Read::Values(range, rendering)))?).await
+            let call = Call::new(&everybody, locale.as_deref(), Task::Read(Read::Values(range, rendering)))?;
+            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
         }
         Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
-            let request = json!({ "commands": commands });
-            let digest = format!("{:x}", Sha1::digest(request.to_string()));
-            let call = Call {
-                name: name.unwrap_or(NAMELESS.to_owned()),
-                if_match: if_match.map(|revision| u64::from_str_radix(&revision, 16).into_iter().collect()),
-                idempotency: idempotency_key.map(|key| Idempotency { key, digest }),
-                ..call(locale, Task::Write(Write::Commands(request)))?
-            };
-            ask(programs, &document, call).await
+            let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
+            let mut call = Call::of_commands(&everybody, commands, locale, if_match, key)?;
+            call.author.name = name.map(|name| Person::new(&name, None).name);
+            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
         }
     }
-}
-
-fn call(locale: Option<String>, task: Task) -> Result<Call, Problem> {
-    let locale = call::locale(locale.as_deref())?;
-    Ok(Call { name: NAMELESS.to_owned(), holder: None, locale, if_match: None, idempotency: None, task })
-}
-
-async fn ask(programs: &Programs, document: &str, call: Call) -> Result<Value, Problem> {
-    let Answer { revision, body } = programs.call(&document_id(document)?, call).await?;
-    let mut answer = if let Body::Json(answer) = body { answer } else { json!({}) };
-    answer["revision"] = format!("{revision:016x}").into();
-    Ok(answer)
 }
 
 async fn about(service: &Service, id: &DocumentId) -> Result<Value, CatalogError> {

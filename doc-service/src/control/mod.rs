@@ -41,6 +41,7 @@ pub async fn serve(programs: Arc<Programs>, mut subscription: Subscription) {
             // links may be lost too.
             Event::Resumed => {
                 programs.service().auth.links_changed(None);
+                programs.service().catalog.webhooks.reload();
                 continue;
             }
             Event::Lost => continue,

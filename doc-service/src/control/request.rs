@@ -36,6 +36,9 @@ pub enum Op {
         document: Option<String>,
         /// Its workspace, if not the default one.
         workspace: Option<String>,
+        /// True if deleted content must stay in it.
+        #[serde(default)]
+        keep_deleted: bool,
     },
     /// Lists the documents of a workspace.
     List {
@@ -114,6 +117,8 @@ pub enum ControlMessage {
     Deleted(String),
     /// Another service changed the links of this document.
     Links(String),
+    /// Another service added or removed a webhook.
+    Webhooks,
     /// An answer of a service, or a message that needs no answer.
     Nothing,
 }
@@ -136,6 +141,7 @@ impl ControlMessage {
         match (outline.event.as_deref(), &outline.document) {
             (Some("deleted"), Some(document)) => return ControlMessage::Deleted(document.clone()),
             (Some("links"), Some(document)) => return ControlMessage::Links(document.clone()),
+            (Some("webhooks"), _) => return ControlMessage::Webhooks,
             _ => {}
         }
         let (Some(id), Some(_)) = (outline.id, outline.op) else { return ControlMessage::Nothing };

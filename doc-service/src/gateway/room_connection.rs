@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
+use rustidocs_document::people::Author;
 use rustidocs_document::validate;
 use shared::limits::{PIECE_BYTES, SHEET_OUTGOING_MAX};
 use shared::names::DocumentId;
@@ -15,16 +16,16 @@ use tokio::sync::mpsc;
 
 use super::long_edit::LongEdit;
 use crate::directory::Membership;
-use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
+use crate::outbox::{CloseReason, Extras, Frame, Outbox, Waiting};
 use crate::room::{Edit, Question, Request};
 use crate::service::Service;
 
 /// A message to the room.
 #[derive(Debug)]
 pub enum Outgoing {
-    /// An edit. It is counted by the room.
-    Edit(Bytes),
-    /// The edits that the room lacks.
+    /// An edit with its author. It is counted by the room.
+    Edit(Bytes, Author),
+    /// The edits that the room lacks. They may be by several authors, so they have none.
     Answer(Bytes),
     /// A question. The messages behind it wait for the answer.
     Question(Question),
@@ -51,9 +52,10 @@ impl RoomConnection {
         service: &Service,
         id: &DocumentId,
         known: StateVector,
+        extras: Extras,
     ) -> Result<RoomConnection, CloseReason> {
         let received = Arc::new(AtomicU64::new(0));
-        let outbox = Outbox::to(received.clone());
+        let outbox = Outbox::with(extras, received.clone());
         let member = service.directory.join(id, outbox.clone(), true).await?;
         let (to_room, requests) = mpsc::channel(SHEET_OUTGOING_MAX);
         task::spawn(hand_over(member, requests, outbox.clone()));
@@ -131,11 +133,21 @@ impl RoomConnection {
 
 /// Hands messages to the room, which may be busy, until the replica drops its connection.
 async fn hand_over(member: Membership, mut requests: mpsc::Receiver<Outgoing>, outbox: Outbox) {
+    let mut current = Author::default();
     while let Some(outgoing) = requests.recv().await {
+        let author = match &outgoing {
+            Outgoing::Edit(_, author) => Some(author.clone()),
+            Outgoing::Answer(_) => Some(Author::default()),
+            Outgoing::Question(_) | Outgoing::Request(_) => None,
+        };
+        if let Some(author) = author.filter(|author| *author != current) {
+            member.request(Request::Author(author.clone().into())).await;
+            current = author;
+        }
         let is_there = match outgoing {
             Outgoing::Question(question) => member.ask(question).await.is_some(),
             Outgoing::Request(request) => member.request(request).await,
-            Outgoing::Edit(update) => edit(&member, update, false, &outbox).await,
+            Outgoing::Edit(update, _) => edit(&member, update, false, &outbox).await,
             Outgoing::Answer(update) => edit(&member, update, true, &outbox).await,
         };
         if !is_there {

@@ -25,7 +25,7 @@ use super::pulse::Pulse;
 use crate::auth::{Authorization, Role};
 use crate::directory::Membership;
 use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
-use crate::room::Question;
+use crate::room::{Question, Request};
 use crate::service::Service;
 
 /// Time limit for a client's answer to a close frame.
@@ -89,6 +89,7 @@ pub async fn serve(
         Ok(member) => member,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
+    member.request(Request::Author(authorization.claims().author().into())).await;
     service.metrics.clients.inc();
     service.metrics.connections_total.inc();
     let mut client = ConnectedClient { service, outbox, member, stream, sink };
@@ -202,7 +203,7 @@ async fn read(
             biased;
             frame = stream.next() => match frame {
                 None => return None,
-                Some(Err(error)) => return broken(error),
+                Some(Err(error)) => return broken(error, LONG_MESSAGE_BYTES_MAX),
                 Some(Ok(frame)) => {
                     let now = Instant::now();
                     connection.set_rights(authorization.rights());
@@ -299,12 +300,11 @@ pub(super) async fn carry_out(
     Ok(())
 }
 
-/// Converts a failed read into a close reason, or `None` if the connection is gone.
-pub fn broken(error: axum::Error) -> Option<CloseReason> {
+/// Converts a failed read into a close reason, or `None` if the connection is gone. `bytes_max` is the longest
+/// message of this socket.
+pub fn broken(error: axum::Error, bytes_max: usize) -> Option<CloseReason> {
     match error.into_inner().downcast_ref::<tungstenite::Error>() {
-        Some(tungstenite::Error::Capacity(_)) => {
-            Some(CloseReason::TooBig("the message", LONG_MESSAGE_BYTES_MAX))
-        }
+        Some(tungstenite::Error::Capacity(_)) => Some(CloseReason::TooBig("the message", bytes_max)),
         Some(tungstenite::Error::Utf8(_)) => Some(CloseReason::NotBinary),
         Some(tungstenite::Error::Io(error)) => incoming::refusal(error),
         Some(tungstenite::Error::Protocol(

@@ -13,9 +13,11 @@ use super::{Caller, HttpError};
 use crate::service::Service;
 
 /// Query of the address.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct AccessQuery {
+    /// The id of a document. Without it, the list is meant.
     document: Option<String>,
 }
 
@@ -24,6 +26,8 @@ pub struct AccessQuery {
 /// # Errors
 ///
 /// The query is malformed, or the sender has no such right.
+#[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
+    responses((status = 200, description = "The right.", body = Access)))]
 pub async fn access(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

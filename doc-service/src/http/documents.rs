@@ -12,10 +12,11 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
+use utoipa::{IntoParams, ToSchema};
 
+use super::files::Binary;
 use super::{Caller, HttpError, NoQuery, files};
 use crate::auth::Role;
 use crate::auth::gate::Listed;
@@ -23,33 +24,50 @@ use crate::catalog::{CatalogError, Meta, NewDocument, Search};
 use crate::export::{self, Format};
 use crate::service::Service;
 
-/// Body of `POST /documents`.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Create {
-    kind: String,
-    title: Option<String>,
-    id: Option<String>,
-    workspace: Option<String>,
+/// The document in an address.
+#[derive(Debug, IntoParams)]
+#[into_params(parameter_in = Path)]
+pub struct DocumentPath {
+    /// The id of the document. A slash in it is `%2F`.
+    #[param(example = "shop", min_length = 1, max_length = 200)]
+    pub id: String,
+}
+
+/// A part of the list of documents.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DocumentList {
+    /// The documents, last changed first.
+    documents: Vec<Meta>,
+    /// The sender's role in them.
+    role: Role,
+    /// True if the sender may create others.
+    may_create: bool,
 }
 
 /// Query of `GET /documents`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct List {
+    /// The workspace, if not the default one.
     workspace: Option<String>,
     /// Letters that the title must contain.
     #[serde(default)]
     search: String,
+    /// Number of documents to skip.
     #[serde(default)]
     offset: usize,
+    /// Most documents in the answer.
     limit: Option<usize>,
 }
 
 /// Query of `GET /documents/{ID}`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct Read {
+    /// `text`, `csv`, `tsv`, `xlsx`, `json` (the default), or `info` for the metadata.
+    #[param(pattern = "^(text|csv|tsv|xlsx|json|info)$")]
     format: Option<String>,
     /// Name of the only sheet that is wanted.
     sheet: Option<String>,
@@ -65,7 +83,7 @@ impl Read {
 }
 
 /// Body of `PATCH /documents/{ID}`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rename {
     title: String,
@@ -76,16 +94,17 @@ pub struct Rename {
 /// # Errors
 ///
 /// The sender lacks the right, a field is malformed, the id is taken, or the cluster does not answer.
+#[utoipa::path(post, path = "/documents", tag = "documents", operation_id = "create_document", request_body = NewDocument,
+    responses((status = 201, description = "It is created.", body = Meta)))]
 pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
-    body: Result<Json<Create>, JsonRejection>,
+    body: Result<Json<NewDocument>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
-    let Json(Create { kind, title, id, workspace }) = body?;
-    let workspace = service.auth.may_create(&claims, id.as_deref(), workspace).await?;
-    let meta = service.catalog.create(NewDocument { kind, id, title, workspace }).await?;
-    Ok((StatusCode::CREATED, Json(meta)))
+    let Json(mut new) = body?;
+    new.workspace = service.auth.may_create(&claims, new.id.as_deref(), new.workspace).await?;
+    Ok((StatusCode::CREATED, Json(service.catalog.create(new).await?)))
 }
 
 /// Lists the documents of a workspace that the sender may read, last changed first. It also tells the
@@ -94,11 +113,13 @@ pub async fn create(
 /// # Errors
 ///
 /// The query is malformed, the token is not valid, or the cluster does not answer.
+#[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(List),
+    responses((status = 200, description = "The documents.", body = DocumentList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     query: Result<Query<List>, QueryRejection>,
-) -> Result<Json<Value>, HttpError> {
+) -> Result<Json<DocumentList>, HttpError> {
     let Query(List { workspace, search, offset, limit }) = query?;
     let search = Search::new(&search);
     let (role, documents) = match service.auth.listed(&claims, workspace).await? {
@@ -116,7 +137,7 @@ pub async fn list(
         }
     };
     let may_create = service.auth.may_create(&claims, None, None).await.is_ok();
-    Ok(Json(json!({ "documents": documents, "role": role, "may_create": may_create })))
+    Ok(Json(DocumentList { documents, role, may_create }))
 }
 
 /// Returns the current document as `text`, `csv` (the values of a sheet) or `json` (everything), as a file
@@ -125,6 +146,11 @@ pub async fn list(
 /// # Errors
 ///
 /// The sender lacks the right, the document is unknown or has no such format, or it cannot be loaded now.
+#[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
+    params(DocumentPath, Read), responses((status = 200, description = "The document.", content(
+        (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
+        (String = "text/tab-separated-values"),
+        (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub async fn read(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -160,7 +186,7 @@ pub async fn exists(
     if format.as_deref() == Some("info") {
         return Ok(Json(service.info(&id).await?).into_response());
     }
-    let kind = service.kind(&id).await?;
+    let kind = service.options(&id).await?.kind;
     let content_type = match files::wanted(format.as_deref(), sheet.as_deref()) {
         Some(file) => {
             export::check_file(kind, file).map_err(CatalogError::from)?;
@@ -183,6 +209,9 @@ pub async fn exists(
 /// # Errors
 ///
 /// The sender lacks the right, the title or the document is not valid, or the cluster does not answer.
+#[utoipa::path(patch, path = "/documents/{id}", tag = "documents", operation_id = "rename_document",
+    params(DocumentPath), request_body = Rename,
+    responses((status = 200, description = "It has the title.", body = Meta)))]
 pub async fn rename(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -200,6 +229,8 @@ pub async fn rename(
 /// # Errors
 ///
 /// The sender lacks the right, the document is unknown, or the cluster does not answer.
+#[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
+    params(DocumentPath), responses((status = 204, description = "It is deleted.")))]
 pub async fn delete(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

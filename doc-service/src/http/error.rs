@@ -11,6 +11,9 @@ use crate::auth::Denied;
 use crate::catalog::CatalogError;
 use crate::program::Problem;
 
+/// Media type of problem details.
+pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
+
 /// Status and reason of a failed request.
 #[derive(Debug)]
 pub struct HttpError(Problem);
@@ -130,16 +133,8 @@ from_rejection!(JsonRejection, PathRejection, QueryRejection);
 
 impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
-        let Problem { status, code, words, pointer } = self.0;
-        // Windows and pages read `error`, which is older than `detail`.
-        let mut body = json!({
-            "title": status.canonical_reason(), "status": status.as_u16(), "detail": words, "code": code, "error": words,
-        });
-        if let Some(pointer) = pointer {
-            body["pointer"] = pointer.into();
-        }
-        let mut response =
-            (status, [(CONTENT_TYPE, "application/problem+json")], body.to_string()).into_response();
+        let (status, body) = (self.0.status, json!(self.0.details()).to_string());
+        let mut response = (status, [(CONTENT_TYPE, PROBLEM_TYPE)], body).into_response();
         if status == StatusCode::UNAUTHORIZED {
             response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }

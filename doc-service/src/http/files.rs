@@ -9,27 +9,34 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use rustidocs_document::Kind;
+use rustidocs_document::update::entries;
 use rustidocs_files::export::Exported;
-use rustidocs_files::text::{self, TextForm};
-use rustidocs_files::{Format, Imported, Options, process};
+use rustidocs_files::text::{self, Preview, TextForm};
+use rustidocs_files::{Format, Imported, Losses, Options, process};
 use rustidocs_sheet::Locale;
-use serde::Deserialize;
+use rustidocs_sheet::genesis::genesis;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shared::client::document::DocumentClient;
+use shared::client::Command;
+use shared::client::document::{DocumentClient, LogId, State as StoredState};
 use shared::limits::FILE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use shared::rt::rng::random_u64;
 use shared::rt::task;
 use shared::rt::time::{Duration, timeout};
+use utoipa::{IntoParams, ToSchema};
 
 use super::query::Switch;
 use super::{Caller, HttpError};
 use crate::auth::Claims;
 use crate::catalog::{CatalogError, Meta, NewDocument};
-use crate::export;
+use crate::export::{self, ExportError};
 use crate::program::call::locale;
+use crate::room::request::NOTHING;
 use crate::save::load::{EncodedDocument, Size};
+use crate::save::snapshot;
 use crate::service::Service;
 
 /// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
@@ -44,9 +51,24 @@ const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
 /// Longest wait until published edits are saved.
 const SAVED_DEADLINE: Duration = Duration::from_secs(20);
 
+/// The bytes of a file.
+#[derive(Debug, ToSchema)]
+#[schema(value_type = String, format = Binary)]
+pub struct Binary(pub Bytes);
+
+/// A document that was made from a file.
+#[derive(Debug, Serialize, ToSchema)]
+struct ImportedDocument {
+    #[serde(flatten)]
+    meta: Meta,
+    /// The parts of the file that it does not keep.
+    not_kept: Losses,
+}
+
 /// Query of `POST /files`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct Import {
     title: Option<String>,
     id: Option<String>,
@@ -56,6 +78,7 @@ pub struct Import {
     locale: String,
     /// On to see the first rows of a text file, without a new document.
     #[serde(default)]
+    #[param(value_type = Option<bool>)]
     preview: Switch,
     encoding: Option<String>,
     separator: Option<char>,
@@ -82,6 +105,10 @@ impl Import {
 /// # Errors
 ///
 /// The sender lacks the right, the file is too large or unreadable, or the document cannot be made.
+#[utoipa::path(post, path = "/files", tag = "documents", operation_id = "import_file", params(Import),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses((status = 201, description = "It is saved.", body = ImportedDocument),
+        (status = 200, description = "The first rows, after `preview`.", body = Preview)))]
 pub async fn import(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -109,35 +136,73 @@ pub async fn import(
     }
     let turn = service.turn(&claims).await?;
     let options = Options { locale: import.locale, text: Some(form) };
+    let weight_max = service.memory.document_max();
     let read = move || {
         let _turn = turn;
-        process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)
+        let Imported { updates, losses } =
+            process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)
+                .map_err(HttpError::bad_request)?;
+        Ok::<_, HttpError>((StoredSheet::of(&updates, weight_max)?, losses))
     };
-    let imported = task::spawn_blocking(read).await.map_err(HttpError::bad_request)?;
-    let Imported { updates, losses } = imported.map_err(HttpError::bad_request)?;
-    let new = NewDocument { kind: "sheet".to_owned(), id: import.id, title: import.title, workspace };
+    let (sheet, losses) = task::spawn_blocking(read).await.map_err(HttpError::bad_request)??;
+    let new = NewDocument {
+        kind: "sheet".to_owned(),
+        id: import.id,
+        title: import.title,
+        workspace,
+        keep_deleted: false,
+    };
     // A client that does not wait gets a whole document too.
-    let made = task::spawn(async move { make(&service, new, updates).await });
-    let mut answer = json!(made.await.map_err(HttpError::unavailable)??);
-    answer["not_kept"] = json!(losses);
-    Ok((StatusCode::CREATED, Json(answer)))
+    let made = task::spawn(async move { make(&service, new, sheet).await });
+    let meta = made.await.map_err(HttpError::unavailable)??;
+    Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses }))))
 }
 
-/// Creates a document, and publishes its edits. Returns when they are saved.
-async fn make(service: &Service, new: NewDocument, updates: Vec<Vec<u8>>) -> Result<Meta, CatalogError> {
-    let weigh = move || (updates.iter().map(|update| Size::of_entry(update).weight).sum(), updates);
-    let (weight, updates): (usize, _) = task::spawn_blocking(weigh).await.map_err(CatalogError::refused)?;
-    if weight > service.memory.document_max() {
-        return Err(CatalogError::TooBig(weight));
+/// A new sheet as a save would write it. So the service need not load it.
+struct StoredSheet {
+    state: Vec<u8>,
+    /// `None` if its formulas were not computed in time.
+    readable: Option<String>,
+}
+
+impl StoredSheet {
+    fn of(updates: &[Vec<u8>], weight_max: usize) -> Result<StoredSheet, CatalogError> {
+        let state = entries::join([&genesis()].into_iter().chain(updates).map(Vec::as_slice));
+        let state = state.map_err(|bad| CatalogError::Damaged(bad.to_string()))?;
+        let Size { weight, .. } = Size::of_entry(&state);
+        if weight > weight_max {
+            return Err(CatalogError::TooBig(weight));
+        }
+        match export::read(Kind::Sheet, &state, export::Format::Csv) {
+            Err(ExportError::NotComputed) => Ok(StoredSheet { state, readable: None }),
+            readable => Ok(StoredSheet { state, readable: Some(readable?) }),
+        }
     }
-    let meta = service.catalog.create(new).await?;
-    if let Err(error) = publish(&DocumentClient::new(&service.client, &meta.id), updates).await {
-        // A part of a file would look like all of it.
-        service.delete(&meta.id).await?;
+
+    fn commands(self, id: &DocumentId) -> Vec<Command> {
+        let mut commands =
+            vec![Command::new("SET").key(id.state_key()).arg(StoredState::encode(LogId::START, &self.state))];
+        commands.extend(
+            self.readable.iter().flat_map(|csv| snapshot::write(id, Kind::Sheet, csv, LogId::START, true)),
+        );
+        commands
+    }
+}
+
+/// Creates a document with its content, in one transaction. Returns when it is saved.
+async fn make(service: &Service, new: NewDocument, sheet: StoredSheet) -> Result<Meta, CatalogError> {
+    let meta = service.catalog.create_with(new, |id| sheet.commands(id)).await?;
+    let saved = async {
+        // A later edit is saved only with all that its primary has. But that may be a new primary.
+        publish(&DocumentClient::new(&service.client, &meta.id), vec![NOTHING.to_vec()]).await?;
+        let found = service.client.call(Command::new("EXISTS").key(meta.id.state_key())).await?;
+        if found.as_int() == Some(1) { Ok(()) } else { Err(CatalogError::Busy) }
+    };
+    if let Err(error) = saved.await {
+        // The person is told that nothing was made.
+        service.catalog.delete(&meta).await?;
         return Err(error);
     }
-    // The opened document writes its readable form.
-    let _ = service.directory.hold(&meta.id).await;
     Ok(meta)
 }
 

@@ -24,6 +24,8 @@ const SECRET_REASON: &str =
 /// # Errors
 ///
 /// 503: the cluster does not save now.
+#[utoipa::path(get, path = "/healthz", tag = "service", security(()),
+    responses((status = 200, description = "Edits are saved.", body = Object)))]
 pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: NoQuery,
@@ -46,6 +48,8 @@ async fn may_know(service: &Service, headers: &HeaderMap) -> bool {
 /// # Errors
 ///
 /// The sender lacks the right.
+#[utoipa::path(get, path = "/metrics", tag = "service",
+    responses((status = 200, description = "The counters.", body = String, content_type = "application/openmetrics-text")))]
 pub async fn metrics(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -41,6 +41,11 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
   POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: commands of the editor
   GET    /documents/ID/content                        by Accept, or ?as=text, markdown, html, csv, tsv, xlsx, json or yjs
   PUT    /documents/ID/content                        by Content-Type
+  GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
+  GET    /webhooks                                    addresses that hear of created, changed and deleted documents
+  POST   /webhooks                                    a new one: {\"url\": \"https://…\"}
+  DELETE /webhooks/WEBHOOK
+  GET    /openapi.json                                all of this for tools
 
 Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for /ws):
   GET    /access?document=ID                          what you may do: read, write or admin

@@ -6,12 +6,12 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
 use shared::names::DocumentId;
+use utoipa::{IntoParams, ToSchema};
 
-use super::documents::document_id;
+use super::documents::{DocumentPath, document_id};
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::claims::{Scope, is_person};
 use crate::auth::gate::now_s;
@@ -20,26 +20,49 @@ use crate::auth::{Claims, Identity, Role, address, lifetime};
 use crate::service::Service;
 
 /// Body of `POST /links/{ID}`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = NewLink)]
 pub struct Make {
+    #[schema(value_type = Role)]
     role: String,
+    /// The name that others see, if the link is for one person.
     name: Option<String>,
+    /// Time until it ends, such as `7d`.
+    #[schema(example = "7d")]
     expires: Option<String>,
 }
 
 /// Body of `PATCH /links/{ID}`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(as = LinkChange)]
 pub struct Change {
+    #[schema(value_type = Role)]
     role: String,
 }
 
 /// Query that names a link.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct Which {
     link: String,
+}
+
+/// The links to a document.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LinkList {
+    links: Vec<Link>,
+}
+
+/// A link that was just made.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MadeLink {
+    #[serde(flatten)]
+    link: Link,
+    /// The path of the document's page, with the token.
+    address: String,
 }
 
 type Id = Result<Path<String>, PathRejection>;
@@ -49,15 +72,17 @@ type Id = Result<Path<String>, PathRejection>;
 /// # Errors
 ///
 /// The sender lacks the right, or the cluster does not answer.
+#[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
+    responses((status = 200, description = "The links.", body = LinkList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
-) -> Result<Json<Value>, HttpError> {
+) -> Result<Json<LinkList>, HttpError> {
     let id = allowed(&service, &claims, id).await?;
     let links = service.auth.links.list(&id, now_s()).await.map_err(HttpError::unavailable)?;
-    Ok(Json(json!({ "links": links })))
+    Ok(Json(LinkList { links }))
 }
 
 /// Makes a link. Returns 201 with the link and its address, which has the token.
@@ -65,13 +90,15 @@ pub async fn list(
 /// # Errors
 ///
 /// The sender lacks the right, a field is malformed, or the link cannot be signed or stored.
+#[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
+    request_body = Make, responses((status = 201, description = "It is made.", body = MadeLink)))]
 pub async fn make(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
     body: Result<Json<Make>, JsonRejection>,
-) -> Result<(StatusCode, Json<Value>), HttpError> {
+) -> Result<(StatusCode, Json<MadeLink>), HttpError> {
     let id = allowed(&service, &claims, id).await?;
     let Json(Make { role, name, expires }) = body?;
     let role: Role = role.parse().map_err(HttpError::bad_request)?;
@@ -92,9 +119,7 @@ pub async fn make(
     let (scope, link_id) = (Scope::Document(id.clone()), Some(link.id.clone()));
     let token = service.auth.sign(&Claims { scope, role, identity, expires, link: link_id });
     let token = token.ok_or_else(|| HttpError::unavailable("the link cannot be signed"))?;
-    let mut answer = json!(link);
-    answer["address"] = address::path(Some(&id), &token).into();
-    Ok((StatusCode::CREATED, Json(answer)))
+    Ok((StatusCode::CREATED, Json(MadeLink { link, address: address::path(Some(&id), &token) })))
 }
 
 /// Gives everybody who has a link another role, also those who are connected.
@@ -102,6 +127,8 @@ pub async fn make(
 /// # Errors
 ///
 /// The sender lacks the right, the link is unknown, or the cluster does not answer.
+#[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, Which),
+    request_body = Change, responses((status = 200, description = "It has the role.", body = Link)))]
 pub async fn change(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -121,6 +148,8 @@ pub async fn change(
 /// # Errors
 ///
 /// The sender lacks the right, the link is unknown, or the cluster does not answer.
+#[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, Which),
+    responses((status = 204, description = "It is revoked.")))]
 pub async fn revoke(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -6,7 +6,8 @@
 //!   `/sheets/{ID}`: the same for a browser that shows a sheet. `/hocuspocus`: for HocuspocusProvider.
 //! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
 //! - [`documents`]: create, list, read, rename, delete.
-//! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`.
+//! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]: `/documents/{ID}/events`.
+//! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
 //! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
 //! - [`help`]: `/help`: all addresses of the service.
@@ -19,16 +20,19 @@ pub mod access;
 pub mod caller;
 pub mod documents;
 pub mod error;
+pub mod events;
 pub mod files;
 pub mod health;
 pub mod help;
 pub mod links;
+pub mod openapi;
 pub mod origin;
 pub mod page;
 pub mod programs;
 pub mod query;
 pub mod roots;
 pub mod sheets;
+pub mod webhooks;
 pub mod websocket;
 
 use std::sync::Arc;
@@ -36,7 +40,7 @@ use std::sync::Arc;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
+use axum::routing::{delete, get, post};
 use axum::{Extension, Router};
 pub use caller::Caller;
 pub use error::HttpError;
@@ -73,6 +77,9 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .route("/roots/{*id}", get(roots::list).delete(roots::remove))
         .route("/access", get(access::access))
         .route("/links/{*id}", get(links::list).post(links::make).patch(links::change).delete(links::revoke))
+        .route("/webhooks", get(webhooks::list).post(webhooks::add))
+        .route("/webhooks/{id}", delete(webhooks::remove))
+        .route("/openapi.json", get(openapi::description))
         .route("/healthz", get(health::healthz))
         .route("/metrics", get(health::metrics))
         .layer(middleware::from_fn_with_state(service.clone(), websocket::elsewhere))

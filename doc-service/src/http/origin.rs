@@ -58,7 +58,10 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
 fn preflight() -> Response {
     let headers = [
         (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE"),
-        (ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, if-match, idempotency-key"),
+        (
+            ACCESS_CONTROL_ALLOW_HEADERS,
+            "authorization, content-type, if-match, idempotency-key, last-event-id",
+        ),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_KEPT_S),
     ];
     (StatusCode::NO_CONTENT, headers).into_response()

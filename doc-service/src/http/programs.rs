@@ -1,4 +1,5 @@
-//! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: programs read and write.
+//! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: programs read and write. The
+//! requests for `…/events` are handed on.
 //!
 //! The id in `/documents/{*id}` may have slashes, so the router cannot tell these addresses from it. They are
 //! taken out before, and a slash in their id is `%2F`.
@@ -17,17 +18,19 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
-use serde_json::json;
-use sha1::{Digest, Sha1};
-use shared::limits::{
-    FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, IDEMPOTENCY_KEY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX,
-};
+use serde_json::{Value, json};
+use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
 use shared::names::DocumentId;
+use utoipa::IntoParams;
 
-use super::files::NOT_KEPT;
-use super::{Caller, HttpError};
+use super::documents::DocumentPath;
+use super::files::{Binary, NOT_KEPT};
+use super::{Caller, HttpError, events};
 use crate::auth::Role;
-use crate::program::call::{self, Body, Format, Idempotency, NAMELESS, Read, Rendering, Task, Write};
+use crate::program::call::{Body, Format, Idempotency, Read, Rendering, Task, Write};
+use crate::program::shapes::{
+    AnyCommand, CommandResult, CommandResults, NewRows, NewValues, RangeValues, Replaced,
+};
 use crate::program::{Answer, Call, Problem, Programs};
 
 /// The part of a document that an address names.
@@ -38,33 +41,81 @@ enum Resource<'a> {
     Rows,
     Edits,
     Content,
+    Events,
+}
+
+/// The range in an address.
+#[derive(Debug, IntoParams)]
+#[into_params(parameter_in = Path)]
+struct RangePath {
+    /// An address such as `B2`, `A1:C9` or `Prices!B:B`, a defined name, or the name of a sheet.
+    #[param(example = "A1:C9")]
+    range: String,
 }
 
 /// Query of a read of values.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 struct ReadValues {
+    /// The form of the cells.
     #[serde(default, rename = "as")]
+    #[param(inline)]
     rendering: Rendering,
+    /// The way in which numbers and dates are shown, such as `de_DE`.
+    #[param(example = "de_DE")]
     locale: Option<String>,
 }
 
 /// Query of a read of the content.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 struct ReadContent {
+    /// The format. Without it, the header `Accept` decides.
     #[serde(rename = "as")]
+    #[param(inline)]
     format: Option<Format>,
+    /// The name of the sheet, for CSV and TSV.
     sheet: Option<String>,
 }
 
-/// Query of a write. Only content takes a sheet here.
-#[derive(Debug, Deserialize)]
+/// Query of a write.
+#[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 struct Writing {
-    sheet: Option<String>,
+    /// The way in which numbers and dates are typed, such as `de_DE`.
+    #[param(example = "de_DE")]
     locale: Option<String>,
 }
+
+/// Query of a write of the content.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct WriteContent {
+    /// The name of the sheet, for CSV and TSV.
+    sheet: Option<String>,
+    /// The way in which the file writes numbers and dates, such as `de_DE`.
+    #[param(example = "de_DE")]
+    locale: Option<String>,
+}
+
+/// Headers that make a write safe.
+#[derive(Debug, IntoParams)]
+#[into_params(parameter_in = Header)]
+struct Conditions<'h> {
+    /// The `ETag` of an earlier answer. After any other edit, the request is refused with 412.
+    #[param(rename = "If-Match", nullable = false)]
+    if_match: Option<&'h str>,
+    /// Any text. However often the request is sent with it, the write happens once.
+    #[param(rename = "Idempotency-Key", nullable = false, min_length = 1, max_length = 255)]
+    idempotency_key: Option<&'h str>,
+}
+
+/// A task, and the name of its locale.
+type Asked = Result<(Task, Option<String>), HttpError>;
 
 /// Answers the requests for these addresses, and lets all others pass.
 pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, next: Next) -> Response {
@@ -97,6 +148,7 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "rows" => Resource::Rows,
         "edits" => Resource::Edits,
         "content" => Resource::Content,
+        "events" => Resource::Events,
         _ => Resource::Values(rest.strip_prefix("values/")?),
     };
     Some((id, resource))
@@ -107,24 +159,35 @@ impl Resource<'_> {
         match self {
             Resource::Values(_) | Resource::Content => "GET, HEAD, PUT",
             Resource::Rows | Resource::Edits => "POST",
+            Resource::Events => "GET",
         }
     }
 }
 
 async fn answer(
-    programs: &Programs,
+    programs: &Arc<Programs>,
     id: &str,
     resource: Resource<'_>,
     request: Request,
 ) -> Result<Response, HttpError> {
     let (service, (mut parts, body)) = (programs.service(), request.into_parts());
-    let Caller(claims) = Caller::from_request_parts(&mut parts, service).await?;
-    let id: DocumentId = decoded(id)?.parse().map_err(HttpError::bad_request)?;
+    let id = decoded(id).and_then(|id| id.parse::<DocumentId>().map_err(HttpError::bad_request));
+    if resource == Resource::Events {
+        return events::follow(programs.clone(), id, parts).await;
+    }
+    let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
+    let conditions = Conditions {
+        if_match: text(&parts.headers, IF_MATCH.as_str())?,
+        idempotency_key: text(&parts.headers, "idempotency-key")?,
+    };
     let role = if parts.method.is_safe() { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
     let (mut idempotency, mut _place) = (None, None);
     let (task, locale) = if role == Role::Read {
-        read(resource, &parts)?
+        match resource {
+            Resource::Values(range) => read_values(RangePath { range: decoded(range)? }, &parts)?,
+            _ => read_content(&parts)?,
+        }
     } else {
         let bytes_max = if resource == Resource::Content { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
         let length = text(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
@@ -137,55 +200,86 @@ async fn answer(
         let body = to_bytes(body, bytes_max).await.map_err(too_long)?;
         // The right may have ended while the body came.
         service.auth.allow(&claims, &id, role).await?;
-        idempotency = idempotency_of(&parts, &body)?;
-        write(resource, &parts, body)?
+        let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
+        let key =
+            conditions.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", &body]));
+        idempotency = key.transpose()?;
+        match resource {
+            Resource::Values(range) => write_values(RangePath { range: decoded(range)? }, &parts, &body)?,
+            Resource::Rows => append_rows(&parts, &body)?,
+            Resource::Edits => edit(&parts, &body)?,
+            _ => write_content(&parts, body)?,
+        }
     };
-    let identity = claims.identity.as_ref();
     let call = Call {
-        name: identity.and_then(|it| it.name.clone().or(it.id.clone())).unwrap_or(NAMELESS.to_owned()),
-        holder: claims.holder(),
-        locale: call::locale(locale.as_deref())?,
-        if_match: if_match(&parts.headers)?,
+        if_match: revisions(conditions.if_match),
         idempotency,
-        task,
+        ..Call::new(&claims, locale.as_deref(), task)?
     };
     Ok(response(programs.call(&id, call).await?))
 }
 
-/// Returns a read, and the name of its locale.
-fn read(resource: Resource<'_>, parts: &Parts) -> Result<(Task, Option<String>), HttpError> {
-    if let Resource::Values(range) = resource {
-        let ReadValues { rendering, locale } = Query::try_from_uri(&parts.uri)?.0;
-        return Ok((Task::Read(Read::Values(decoded(range)?, rendering)), locale));
-    }
+/// Reads cells.
+#[utoipa::path(get, path = "/documents/{id}/values/{range}", tag = "content", params(DocumentPath, RangePath, ReadValues),
+    responses((status = 200, description = "The cells.", body = RangeValues)))]
+fn read_values(RangePath { range }: RangePath, parts: &Parts) -> Asked {
+    let ReadValues { rendering, locale } = Query::try_from_uri(&parts.uri)?.0;
+    Ok((Task::Read(Read::Values(range, rendering)), locale))
+}
+
+/// Reads the whole document.
+#[utoipa::path(get, path = "/documents/{id}/content", tag = "content", params(DocumentPath, ReadContent),
+    responses((status = 200, description = "The document.", content(
+        (String = "text/plain"), (String = "text/markdown"), (String = "text/html"), (String = "text/csv"),
+        (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
+        (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
+fn read_content(parts: &Parts) -> Asked {
     let ReadContent { format, sheet } = Query::try_from_uri(&parts.uri)?.0;
     let accept = text(&parts.headers, ACCEPT.as_str())?.unwrap_or("*/*");
     Ok((Task::Read(Read::Content(format.map_or_else(|| accepted(accept), |one| vec![one]), sheet)), None))
 }
 
-/// Returns a write, and the name of its locale.
-fn write(
-    resource: Resource<'_>,
-    parts: &Parts,
-    body: bytes::Bytes,
-) -> Result<(Task, Option<String>), HttpError> {
-    let Writing { sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
-    // `curl -d` calls every body a form, so JSON is read whatever its type. Pages of other origins are kept
-    // out by `origin::guard`.
-    let json = || {
-        serde_json::from_slice(&body)
-            .map_err(|error| HttpError::bad_request(format!("the body is not JSON: {error}")))
-    };
-    let write = match resource {
-        Resource::Content => Write::Content(content_type(&parts.headers)?, body, sheet),
-        _ if sheet.is_some() => {
-            return Err(HttpError::bad_request("name the sheet in the range, or in the body"));
-        }
-        Resource::Values(range) => Write::Values(decoded(range)?, json()?),
-        Resource::Rows => Write::Rows(json()?),
-        Resource::Edits => Write::Commands(json()?),
-    };
-    Ok((Task::Write(write), locale))
+/// Writes cells, from the first cell of the range on.
+#[utoipa::path(put, path = "/documents/{id}/values/{range}", tag = "content", params(DocumentPath, RangePath, Writing, Conditions),
+    request_body = NewValues, responses((status = 200, description = "They are saved.", body = CommandResult)))]
+fn write_values(RangePath { range }: RangePath, parts: &Parts, body: &[u8]) -> Asked {
+    write_json(parts, body, |json| Write::Values(range, json))
+}
+
+/// Appends rows below the last row with content.
+#[utoipa::path(post, path = "/documents/{id}/rows", tag = "content", params(DocumentPath, Writing, Conditions),
+    request_body = NewRows, responses((status = 200, description = "They are saved.", body = CommandResult)))]
+fn append_rows(parts: &Parts, body: &[u8]) -> Asked {
+    write_json(parts, body, Write::Rows)
+}
+
+/// Carries out commands of the editor: all of them, or none.
+#[utoipa::path(post, path = "/documents/{id}/edits", tag = "content", params(DocumentPath, Writing, Conditions),
+    request_body(content = Vec<AnyCommand>, example = json!([{"do": "type", "at": "B2", "text": "=A2*2"}])),
+    responses((status = 200, description = "The edit is saved.", body = CommandResults)))]
+fn edit(parts: &Parts, body: &[u8]) -> Asked {
+    write_json(parts, body, Write::Commands)
+}
+
+/// Replaces the content. A text is merged as a difference, and a Yjs update is applied.
+#[utoipa::path(put, path = "/documents/{id}/content", tag = "content", params(DocumentPath, WriteContent, Conditions),
+    request_body(content(
+        (String = "text/plain"), (String = "text/markdown"), (String = "text/csv"), (String = "text/tab-separated-values"),
+        (Binary = "application/vnd.yjs.update"),
+        (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"))),
+    responses((status = 200, description = "It is saved.", body = Replaced)))]
+fn write_content(parts: &Parts, body: bytes::Bytes) -> Asked {
+    let WriteContent { sheet, locale } = Query::try_from_uri(&parts.uri)?.0;
+    Ok((Task::Write(Write::Content(content_type(&parts.headers)?, body, sheet)), locale))
+}
+
+/// `curl -d` calls every body a form, so JSON is read whatever its type. Pages of other origins are kept out
+/// by `origin::guard`.
+fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> Write) -> Asked {
+    let Writing { locale } = Query::try_from_uri(&parts.uri)?.0;
+    let json = serde_json::from_slice(body)
+        .map_err(|error| HttpError::bad_request(format!("the body is not JSON: {error}")))?;
+    Ok((Task::Write(write(json)), locale))
 }
 
 fn response(Answer { revision, body }: Answer) -> Response {
@@ -248,24 +342,11 @@ fn content_type(headers: &HeaderMap) -> Result<Format, HttpError> {
 }
 
 /// Returns the revisions that `If-Match` names. A tag that this service cannot have made matches nothing.
-fn if_match(headers: &HeaderMap) -> Result<Option<Vec<u64>>, HttpError> {
+fn revisions(if_match: Option<&str>) -> Option<Vec<u64>> {
     // A proxy that compresses makes tags weak.
     let revision =
         |tag: &str| u64::from_str_radix(tag.trim().trim_start_matches("W/").trim_matches('"'), 16).ok();
-    let tags = text(headers, IF_MATCH.as_str())?.filter(|tags| tags.trim() != "*");
-    Ok(tags.map(|tags| tags.split(',').filter_map(revision).collect()))
-}
-
-fn idempotency_of(parts: &Parts, body: &[u8]) -> Result<Option<Idempotency>, HttpError> {
-    let Some(key) = text(&parts.headers, "idempotency-key")? else { return Ok(None) };
-    if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&key.len()) {
-        return Err(HttpError::bad_request(format!(
-            "an Idempotency-Key has 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
-        )));
-    }
-    let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
-    let digest = Sha1::new().chain_update(address).chain_update("\n").chain_update(body).finalize();
-    Ok(Some(Idempotency { key: key.to_owned(), digest: format!("{digest:x}") }))
+    if_match.filter(|tags| tags.trim() != "*").map(|tags| tags.split(',').filter_map(revision).collect())
 }
 
 fn text<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<&'h str>, HttpError> {

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use shared::client::document::DocumentClient;
 use shared::names::DocumentId;
 
-use super::documents::document_id;
+use super::documents::{DocumentPath, document_id};
 use super::files::publish;
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::{Claims, Role};
@@ -22,8 +22,9 @@ use crate::save::load::EncodedDocument;
 use crate::service::Service;
 
 /// Query of `DELETE /roots/{ID}`.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 pub struct Remove {
     /// Name of the only root to empty, as it is listed.
     name: Option<String>,
@@ -34,6 +35,8 @@ pub struct Remove {
 /// # Errors
 ///
 /// The sender may not read the document, or it cannot be read now.
+#[utoipa::path(get, path = "/roots/{id}", tag = "documents", operation_id = "list_roots", params(DocumentPath),
+    responses((status = 200, description = "The roots.", body = OtherRoots)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -51,6 +54,8 @@ pub async fn list(
 ///
 /// The sender is no administrator, no root has the name, or nothing would be left of another program's
 /// document.
+#[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
+    params(DocumentPath, Remove), responses((status = 204, description = "They are empty.")))]
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

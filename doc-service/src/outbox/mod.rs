@@ -39,8 +39,7 @@ pub struct Outbox {
 struct Shared {
     /// Number of bytes received from the client.
     received: Arc<AtomicU64>,
-    /// True for a client with HocuspocusProvider. Others do not know stateless messages.
-    takes_stateless: bool,
+    extras: Extras,
     queue: Mutex<Queue>,
     filled: Notify,
     shut: Notify,
@@ -52,6 +51,18 @@ struct Queue {
     bytes: usize,
     presence: Latest,
     closed: Option<CloseReason>,
+}
+
+/// The parts of a document's channel that only some clients understand.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Extras {
+    /// Only the messages of y-protocols.
+    #[default]
+    None,
+    /// Stateless messages, for HocuspocusProvider.
+    Stateless,
+    /// The authors behind edits, for a part of the service.
+    Authors,
 }
 
 /// One frame to write.
@@ -83,14 +94,14 @@ impl Outbox {
         Outbox { shared: Arc::new(Shared { received, ..Shared::default() }) }
     }
 
-    /// Like [`Outbox::to`], for a client that takes stateless messages too.
-    pub fn with_stateless(received: Arc<AtomicU64>) -> Outbox {
-        Outbox { shared: Arc::new(Shared { received, takes_stateless: true, ..Shared::default() }) }
+    /// Like [`Outbox::to`], for a client that takes more.
+    pub fn with(extras: Extras, received: Arc<AtomicU64>) -> Outbox {
+        Outbox { shared: Arc::new(Shared { received, extras, ..Shared::default() }) }
     }
 
-    /// Returns true if the client takes stateless messages.
-    pub fn takes_stateless(&self) -> bool {
-        self.shared.takes_stateless
+    /// Returns what the client takes beside the messages of y-protocols.
+    pub fn extras(&self) -> Extras {
+        self.shared.extras
     }
 
     /// Returns the number of bytes received from the client.

@@ -2,25 +2,27 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use rustidocs_document::people::Author;
 use rustidocs_document::rich::RichTextError;
 use rustidocs_editor::Refusal;
 use rustidocs_files::Losses;
 use rustidocs_sheet::{EditError, Locale};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sha1::{Digest, Sha1};
 use shared::client::ClientError;
+use shared::limits::IDEMPOTENCY_KEY_BYTES_MAX;
+use utoipa::ToSchema;
 
+use crate::auth::Claims;
 use crate::catalog::CatalogError;
 use crate::outbox::CloseReason;
-
-/// The name under which people see a program whose token has none.
-pub const NAMELESS: &str = "Program";
 
 /// One request of a program.
 #[derive(Debug, Clone)]
 pub struct Call {
-    /// The name that people see.
-    pub name: String,
+    /// The author that its token names.
+    pub author: Author,
     /// The [holder](crate::auth::Claims::holder) of its token.
     pub holder: Option<String>,
     /// The way in which typed and shown numbers and dates are written.
@@ -74,7 +76,7 @@ pub enum Write {
 }
 
 /// The form of the cells in an answer.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Rendering {
     /// Values of JSON, with the results of formulas. Dates are texts such as `2026-02-14`.
@@ -87,7 +89,7 @@ pub enum Rendering {
 }
 
 /// A format of a whole document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[expect(missing_docs, reason = "`media_type` says it")]
 pub enum Format {
@@ -131,6 +133,83 @@ pub struct Problem {
     pub words: String,
     /// The part of the request that is wrong, as a JSON pointer (RFC 6901).
     pub pointer: Option<String>,
+}
+
+/// The reason why a request failed, as problem details (RFC 9457).
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ProblemDetails {
+    /// A word for the reason, for programs.
+    code: &'static str,
+    /// The reason, for people.
+    detail: String,
+    /// The same as `detail`. Windows and pages read this one.
+    error: String,
+    /// The part of the request that is wrong, as a JSON pointer (RFC 6901).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pointer: Option<String>,
+    /// The status of HTTP.
+    status: u16,
+    /// The name of that status.
+    title: &'static str,
+}
+
+impl Call {
+    /// Makes an unconditional call of somebody with these rights.
+    ///
+    /// # Errors
+    ///
+    /// The [locale] is unknown.
+    pub fn new(claims: &Claims, locale_name: Option<&str>, task: Task) -> Result<Call, Problem> {
+        let (author, holder, locale) = (claims.author(), claims.holder(), locale(locale_name)?);
+        Ok(Call { author, holder, locale, if_match: None, idempotency: None, task })
+    }
+
+    /// Makes the call for a list of commands that came in a message, and not in a request of HTTP.
+    ///
+    /// # Errors
+    ///
+    /// The locale is unknown, or the key is not valid.
+    pub fn of_commands(
+        claims: &Claims,
+        commands: Value,
+        locale_name: Option<&str>,
+        if_match: Option<&str>,
+        idempotency_key: Option<&str>,
+    ) -> Result<Call, Problem> {
+        let request = serde_json::json!({ "commands": commands });
+        let idempotency = idempotency_key.map(|key| Idempotency::new(key, &[request.to_string().as_bytes()]));
+        Ok(Call {
+            if_match: if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect()),
+            idempotency: idempotency.transpose()?,
+            ..Call::new(claims, locale_name, Task::Write(Write::Commands(request)))?
+        })
+    }
+}
+
+impl Idempotency {
+    /// Takes a key for the request that consists of these parts.
+    ///
+    /// # Errors
+    ///
+    /// The key is empty, or too long.
+    pub fn new(key: &str, request: &[&[u8]]) -> Result<Idempotency, Problem> {
+        if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&key.len()) {
+            return Err(Problem::invalid(format!(
+                "an Idempotency-Key has 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
+            )));
+        }
+        let digest = request.iter().fold(Sha1::new(), Sha1::chain_update).finalize();
+        Ok(Idempotency { key: key.to_owned(), digest: format!("{digest:x}") })
+    }
+}
+
+impl Answer {
+    /// Returns the answer for a message, which has no `ETag`: the object with the field `revision`.
+    pub fn into_message(self) -> Value {
+        let mut answer = if let Body::Json(answer) = self.body { answer } else { serde_json::json!({}) };
+        answer["revision"] = format!("{:016x}", self.revision).into();
+        answer
+    }
 }
 
 /// Reads the parameter `locale`. Without it, numbers and dates are those of the United States.
@@ -209,6 +288,13 @@ impl Problem {
         CatalogError::Damaged(why.to_string()).into()
     }
 
+    /// Returns the problem as programs read it.
+    pub fn details(self) -> ProblemDetails {
+        let Problem { status, code, words, pointer } = self;
+        let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
+        ProblemDetails { code, detail: words.clone(), error: words, pointer, status, title }
+    }
+
     /// Says that the problem lies in a part of the request: `/values`, or `/3` for an entry of a list.
     pub fn within(self, part: &str) -> Problem {
         Problem { pointer: Some(format!("{part}{}", self.pointer.as_deref().unwrap_or_default())), ..self }
@@ -264,6 +350,10 @@ impl From<CloseReason> for Problem {
     fn from(reason: CloseReason) -> Problem {
         match reason {
             CloseReason::Deleted => Problem::new(StatusCode::NOT_FOUND, "no_document", reason),
+            CloseReason::NoRight(_) => Problem::new(StatusCode::UNAUTHORIZED, "no_token", reason),
+            CloseReason::ReadOnly | CloseReason::Elsewhere(_) => {
+                Problem::new(StatusCode::FORBIDDEN, "forbidden", reason)
+            }
             CloseReason::TooBig(..) => Problem::too_large(reason),
             CloseReason::Refused(_) => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "refused", reason),
             CloseReason::Damaged(_) => Problem::damaged(reason),

@@ -10,13 +10,18 @@
 //! - [`call`]: requests, answers and errors. `commands`: reads commands, and names the field that is wrong.
 //! - `session`: the task of one document. `receipts`: `Idempotency-Key` and `If-Match` among several
 //!   services.
-//! - `replica`: the document. `workbook`, `text`: the work on each kind.
+//! - `replica`: the document. `workbook`, `text`: the work on each kind. `loading`: gets it from its room.
+//! - [`shapes`]: bodies of requests and answers.
+//! - [`feed`]: the events of a document, for programs that follow it.
 
 pub mod call;
 mod commands;
+pub mod feed;
+mod loading;
 mod receipts;
 mod replica;
 mod session;
+pub mod shapes;
 mod text;
 mod workbook;
 
@@ -24,6 +29,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 pub use call::{Answer, Call, Problem};
+use feed::Feeds;
 use parking_lot::Mutex;
 use session::Waiting;
 use shared::limits::{PROGRAM_SESSIONS_MAX, PROGRAM_WAITING_MAX};
@@ -38,6 +44,8 @@ use crate::service::Service;
 /// The documents that programs use now.
 #[derive(Debug)]
 pub struct Programs {
+    /// The documents that programs follow.
+    pub feeds: Feeds,
     service: Arc<Service>,
     /// The inbox of each task, and the time of its last call.
     sessions: Mutex<HashMap<DocumentId, (mpsc::Sender<Waiting>, Instant)>>,
@@ -46,7 +54,7 @@ pub struct Programs {
 impl Programs {
     /// Makes the list without documents.
     pub fn new(service: Arc<Service>) -> Programs {
-        Programs { service, sessions: Mutex::default() }
+        Programs { feeds: Feeds::new(service.clone()), service, sessions: Mutex::default() }
     }
 
     /// The service to which the documents belong.

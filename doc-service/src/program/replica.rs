@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::people::presence::SheetCursor;
-use rustidocs_document::{Applied, BadUpdate, Document, Kind};
+use rustidocs_document::{Applied, BadUpdate, Document, DocumentOptions, Kind};
 use rustidocs_editor::User;
 use rustidocs_files::Losses;
 use serde_json::{Value, json};
@@ -43,11 +43,11 @@ pub(super) struct Made {
 }
 
 impl Replica {
-    pub(super) fn load(kind: Kind, state: &[u8]) -> Result<Replica, Problem> {
+    pub(super) fn load(options: DocumentOptions, state: &[u8]) -> Result<Replica, Problem> {
         // It must be random, as two replicas must never have the same one.
         let client = rng::random_u64() & NUMBER_MAX;
-        let content = match kind {
-            Kind::Text => TextReplica::load(client, state).map(|text| Content::Text(text.into())),
+        let content = match options.kind {
+            Kind::Text => TextReplica::load(options, client, state).map(|text| Content::Text(text.into())),
             Kind::Sheet => WorkbookReplica::load(client, state).map(|sheet| Content::Workbook(sheet.into())),
         };
         Ok(Replica { content: content.map_err(Problem::damaged)?, revision: None })
@@ -70,7 +70,7 @@ impl Replica {
     pub(super) fn receive(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
         let applied = match &mut self.content {
             Content::Text(text) => text.document.apply(&[update]).1.pop(),
-            Content::Workbook(workbook) => workbook.receive(update),
+            Content::Workbook(workbook) => workbook.receive(&[update]).pop(),
         };
         self.revision.take_if(|_| applied != Some(Ok(Applied::Known)));
         applied.unwrap_or(Err(BadUpdate::Engine))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::Applied;
+use rustidocs_document::people::Author;
 use rustidocs_document::people::person::Person;
 use rustidocs_document::people::presence::SheetCursor;
 use rustidocs_editor::{Bounds, User};
@@ -18,19 +19,18 @@ use shared::rt::time::{Duration, Instant, now_ms, timeout};
 use tokio::sync::{mpsc, oneshot};
 
 use super::call::{Body, Format, Read, Task, Write};
+use super::loading::{Loaded, ROOM_DEADLINE, ReplicaMemory, load};
 use super::receipts::{self, Receipt, Receipts};
 use super::replica::Replica;
 use super::{Answer, Call, Problem};
 use crate::gateway::room_connection::{Outgoing, RoomConnection};
-use crate::memory::Reservation;
-use crate::outbox::{self, CloseReason, Frame};
+use crate::outbox::{self, CloseReason, Extras, Frame};
 use crate::room::Request;
-use crate::save::load::Size;
 use crate::service::Service;
 use crate::sheet::people::People;
 
-/// Time limit for the document to arrive from its room, and for an edit to be saved.
-const ROOM_DEADLINE: Duration = Duration::from_secs(20);
+/// The name under which people see a program whose token has none.
+const NAMELESS: &str = "Program";
 
 /// Time without calls after which the replica is dropped.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
@@ -54,8 +54,7 @@ struct Session {
     connection: RoomConnection,
     /// `None` while another thread has it, and for good when it has an edit that the room will never get.
     replica: Option<Replica>,
-    memory: Reservation,
-    weight: usize,
+    memory: ReplicaMemory,
     /// Number of edits that were sent to the room, and of those that are saved.
     sent: u64,
     saved: u64,
@@ -116,19 +115,8 @@ async fn answer(
 
 impl Session {
     async fn open(service: Arc<Service>, id: DocumentId) -> Result<Session, Problem> {
-        let kind = service.kind(&id).await?;
-        let connection = RoomConnection::join(&service, &id, StateVector::new()).await?;
-        let arrived = timeout(ROOM_DEADLINE, connection.first_state()).await;
-        let (state, frames) = arrived.map_err(|_| Problem::busy("the document did not arrive in time"))??;
-        let mut memory = service.memory.reserve();
-        let load = move || {
-            let weight = Size::of_entry(&state).weight;
-            if !memory.try_resize(weight) {
-                return Err(Problem::busy("the service has no memory for this document now"));
-            }
-            Ok((Replica::load(kind, &state)?, memory, weight))
-        };
-        let (replica, memory, weight) = task::spawn_blocking(load).await.map_err(Problem::damaged)??;
+        let Loaded { replica, connection, memory, frames } =
+            load(&service, &id, Extras::None, Replica::load).await?;
         let (people, shown) = Default::default();
         let mut session = Session {
             service,
@@ -136,7 +124,6 @@ impl Session {
             connection,
             replica: Some(replica),
             memory,
-            weight,
             sent: 0,
             saved: 0,
             people,
@@ -147,7 +134,9 @@ impl Session {
     }
 
     async fn call(&mut self, call: Call) -> Result<Answer, Problem> {
-        let Call { name, holder, locale, if_match, idempotency, task } = call;
+        let Call { mut author, holder, locale, if_match, idempotency, task } = call;
+        let name = author.name.take().or(author.id.clone()).unwrap_or(NAMELESS.to_owned());
+        author.name = Some(name.clone());
         let context = InputContext { locale, year: year() };
         let user = User { context, bounds: Bounds::Shared, ..User::writer(&name) };
         let service = self.service.clone();
@@ -176,10 +165,10 @@ impl Session {
                 return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key_reused", words));
             }
             Some(receipt) => {
-                self.complete(&receipt, receipts.as_ref()).await?;
+                self.complete(&receipt, author, receipts.as_ref()).await?;
                 receipt
             }
-            None => self.write(user, write, if_match, digest, receipts.as_ref()).await?,
+            None => self.write(user, author, write, if_match, digest, receipts.as_ref()).await?,
         };
         Ok(Answer { revision: receipt.revision, body: Body::Json(receipt.answer) })
     }
@@ -197,6 +186,7 @@ impl Session {
     async fn write(
         &mut self,
         user: User,
+        author: Author,
         write: Write,
         if_match: Option<Vec<u64>>,
         digest: String,
@@ -223,7 +213,7 @@ impl Session {
                 return Err(Problem::new(StatusCode::CONFLICT, "in_progress", words));
             }
             self.show(name, cursor).await;
-            self.publish(&receipt, receipts).await?;
+            self.publish(&receipt, author, receipts).await?;
             Ok(receipt)
         };
         let written: Result<Receipt, Problem> = written.await;
@@ -243,24 +233,34 @@ impl Session {
     }
 
     /// Publishes the edit of an earlier request again, unless it is known to be saved.
-    async fn complete(&mut self, receipt: &Receipt, receipts: Option<&Receipts<'_>>) -> Result<(), Problem> {
+    async fn complete(
+        &mut self,
+        receipt: &Receipt,
+        author: Author,
+        receipts: Option<&Receipts<'_>>,
+    ) -> Result<(), Problem> {
         if receipt.update.is_empty() {
             return Ok(());
         }
         let update = receipt.update.clone();
         let completed = match self.work(move |replica| replica.take(&update)).await {
-            Ok(_) => self.publish(receipt, receipts).await,
+            Ok(_) => self.publish(receipt, author, receipts).await,
             Err(problem) => Err(problem),
         };
         completed.inspect_err(|_| self.replica = None)
     }
 
     /// Sends an edit to the room, and waits until it is saved.
-    async fn publish(&mut self, receipt: &Receipt, receipts: Option<&Receipts<'_>>) -> Result<(), Problem> {
+    async fn publish(
+        &mut self,
+        receipt: &Receipt,
+        author: Author,
+        receipts: Option<&Receipts<'_>>,
+    ) -> Result<(), Problem> {
         self.sent += 1;
-        self.grow(&receipt.update);
+        self.memory.grow(&receipt.update);
         let saved = async {
-            self.connection.push(Outgoing::Edit(receipt.update.clone())).await;
+            self.connection.push(Outgoing::Edit(receipt.update.clone(), author)).await;
             while self.saved < self.sent {
                 let heard = self.connection.next().await;
                 self.hear(heard).await?;
@@ -303,7 +303,7 @@ impl Session {
                 Ok(Message::SyncStep2(update) | Message::Update(update)) => {
                     let applied = replica.receive(update).map_err(|_| broken())?;
                     if applied != Applied::Known {
-                        self.grow(update);
+                        self.memory.grow(update);
                     }
                 }
                 Ok(Message::SyncStep1(known)) => {
@@ -317,12 +317,6 @@ impl Session {
             }
         }
         Ok(())
-    }
-
-    /// Counts the memory that an update takes in the replica.
-    fn grow(&mut self, update: &[u8]) {
-        self.weight = (self.weight + Size::of_entry(update).weight).min(self.service.memory.load_max());
-        self.memory.resize(self.weight);
     }
 
     /// Lends the replica to another thread.

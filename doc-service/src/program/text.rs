@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use rustidocs_document::text::{self, with_lf};
-use rustidocs_document::{BadUpdate, TextDocument, rich};
+use rustidocs_document::{BadUpdate, Document, DocumentOptions, TextDocument, rich};
 use rustidocs_editor::text::{apply_to_text, check_plain};
 use serde_json::{Value, json};
 use shared::protocol::state_vector::ClientId;
@@ -11,6 +11,7 @@ use shared::rt::time::now_ms;
 
 use super::call::Format;
 use super::replica::Made;
+use super::shapes::{CommandResult, CommandResults};
 use super::{Problem, commands};
 use crate::catalog::CatalogError;
 use crate::export;
@@ -33,14 +34,23 @@ pub(super) struct TextReplica {
 }
 
 impl TextReplica {
-    pub(super) fn load(client: ClientId, state: &[u8]) -> Result<TextReplica, BadUpdate> {
-        Ok(TextReplica { document: TextDocument::load(client, state)?, seen: None, changes: VecDeque::new() })
+    pub(super) fn load(
+        options: DocumentOptions,
+        client: ClientId,
+        state: &[u8],
+    ) -> Result<TextReplica, BadUpdate> {
+        let document =
+            TextDocument::of(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
+        Ok(TextReplica { document, seen: None, changes: VecDeque::new() })
     }
 
     /// Returns the document in a format, or `None` if it does not have that one.
     pub(super) fn export(&mut self, format: Format) -> Result<Option<String>, Problem> {
         let document = self.document.document();
-        let exported = match (format, rich::read(document).map_err(Problem::damaged)?) {
+        let may_be_rich =
+            document.others() > 0 && matches!(format, Format::Markdown | Format::Html | Format::Json);
+        let rich = if may_be_rich { rich::read(document).map_err(Problem::damaged)? } else { None };
+        let exported = match (format, rich) {
             (Format::Markdown, Some(rich)) => rich.to_markdown(),
             (Format::Html, Some(rich)) => rich.to_html(),
             (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
@@ -59,15 +69,15 @@ impl TextReplica {
         for (pointer, command) in commands::list(request)? {
             results.push(self.command(&command, made).map_err(|problem| problem.within(&pointer))?);
         }
-        Ok(json!({ "results": results }))
+        Ok(json!(CommandResults { results }))
     }
 
-    fn command(&mut self, json: &Value, made: &mut Made) -> Result<Value, Problem> {
+    fn command(&mut self, json: &Value, made: &mut Made) -> Result<CommandResult, Problem> {
         made.check_time()?;
         let command = commands::read(json)?;
         let outcome = apply_to_text(&mut self.document, command)?;
         made.add(outcome.updates)?;
-        Ok(json!({ "places": outcome.places }))
+        Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
     }
 
     pub(super) fn replace(

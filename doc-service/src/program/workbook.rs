@@ -12,7 +12,6 @@ use rustidocs_editor::values::CellValue;
 use rustidocs_editor::{Bounds, Command, Notice, Operation, RangeRef, Refusal, User};
 use rustidocs_files::text::{self, TextForm};
 use rustidocs_files::{self as files, Losses, Options};
-use rustidocs_sheet::plain::{self, Origin};
 use rustidocs_sheet::{
     Axis, Cell, CellRange, Change, Edit, Position, Sheet, SheetDocument, Workbook, formula,
 };
@@ -24,6 +23,7 @@ use shared::rt::time::Duration;
 
 use super::call::{Format, Rendering};
 use super::replica::Made;
+use super::shapes::{CommandResult, CommandResults, RangeValues, Replaced};
 use super::{Problem, commands};
 
 /// Time limit for the values of formulas. It is longer than a calculation may take.
@@ -46,10 +46,10 @@ impl WorkbookReplica {
         Ok(WorkbookReplica { document, evaluator: None, uncomputed: vec![Change::Sheets] })
     }
 
-    pub(super) fn receive(&mut self, update: &[u8]) -> Option<Result<Applied, BadUpdate>> {
-        let (changes, mut applied) = self.document.apply(&[update]);
+    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
+        let (changes, applied) = self.document.apply(updates);
         self.changed(changes);
-        applied.pop()
+        applied
     }
 
     pub(super) fn values(
@@ -69,15 +69,13 @@ impl WorkbookReplica {
         let mut bytes = 0;
         let mut cell = |row, col| {
             let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
-            let format = sheet.shown_format(key);
             let value = match (rendering, sheet.cell(key)) {
                 (Rendering::Shown, _) => values.shown(sheet, key).into(),
                 (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
                     workbook.typed(sheet, key).into()
                 }
                 (Rendering::Formulas, None) => Value::Null,
-                (_, Some(Cell::Number(number))) => plain::json(*number, format.as_deref(), Origin::Given),
-                _ => values.of(sheet, key).to_json(format.as_deref()),
+                _ => values.json(sheet, key),
             };
             bytes += value.as_str().map_or(0, str::len);
             let too_long = || Problem::too_large("these cells have too much text: read fewer at a time");
@@ -85,7 +83,7 @@ impl WorkbookReplica {
         };
         let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();
         let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
-        Ok(json!({ "range": name(sheet, range), "values": rows }))
+        Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
     }
 
     /// Returns the document in a format, or `None` if it does not have that one.
@@ -131,7 +129,7 @@ impl WorkbookReplica {
                 ("range".into(), json!(RangeRef::from(range))),
             ]);
         }
-        self.command(user, commands::read(&fields.into())?, made)
+        Ok(json!(self.command(user, commands::read(&fields.into())?, made)?))
     }
 
     pub(super) fn run(&mut self, user: &mut User, request: Value, made: &mut Made) -> Result<Value, Problem> {
@@ -142,7 +140,7 @@ impl WorkbookReplica {
             let result = made.check_time().and_then(|()| self.command(user, commands::read(&command)?, made));
             results.push(result.map_err(|problem| problem.within(&pointer))?);
         }
-        Ok(json!({ "results": results }))
+        Ok(json!(CommandResults { results }))
     }
 
     /// Replaces the whole workbook by an xlsx file, or the values of one sheet by CSV or TSV.
@@ -158,7 +156,7 @@ impl WorkbookReplica {
         if format == Format::Xlsx {
             let edit = self.document.replace_by(source.workbook()).map_err(Refusal::from)?;
             self.publish(edit, made)?;
-            return Ok(json!({ "not_kept": losses }));
+            return Ok(json!(Replaced { not_kept: Some(losses) }));
         }
         let (workbook, first) = (source.workbook(), Scope::new(source.workbook(), "")?.sheet);
         let (rows, cols) = first.used();
@@ -181,10 +179,15 @@ impl WorkbookReplica {
         {
             self.command(&mut user, operation.on(sheet), made)?;
         }
-        Ok(json!({ "not_kept": losses }))
+        Ok(json!(Replaced { not_kept: Some(losses) }))
     }
 
-    fn command(&mut self, user: &mut User, command: Command, made: &mut Made) -> Result<Value, Problem> {
+    fn command(
+        &mut self,
+        user: &mut User,
+        command: Command,
+        made: &mut Made,
+    ) -> Result<CommandResult, Problem> {
         // A drop-down list may take its words from formulas.
         let needs_values = command.operation.needs_values() || self.document.workbook().has_validations();
         let values = if needs_values { self.computed()? } else { Arc::default() };
@@ -193,24 +196,22 @@ impl WorkbookReplica {
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
         self.publish(outcome.edit, made)?;
         let workbook = self.document.workbook();
-        let mut result = json!({});
+        let mut result = CommandResult {
+            sheet: workbook.sheets().last().filter(|_| adds_sheet).map(|new| new.name().to_owned()),
+            text: outcome.copied.map(|copied| copied.text),
+            ..CommandResult::default()
+        };
         if let Some((sheet, selection)) = workbook.sheet(&id).zip(outcome.selection) {
-            result["range"] = name(sheet, selection.range()).into();
+            result.range = Some(name(sheet, selection.range()));
             made.cursor = sheet.cursor(&selection);
-        }
-        if let Some(new) = workbook.sheets().last().filter(|_| adds_sheet) {
-            result["sheet"] = new.name().into();
-        }
-        if let Some(copied) = outcome.copied {
-            result["text"] = copied.text.into();
         }
         for notice in outcome.notices {
             match notice {
-                Notice::Partial => result["partial"] = true.into(),
-                Notice::Unlisted => result["unlisted"] = true.into(),
-                Notice::Emptied(cells) => result["emptied"] = cells.into(),
+                Notice::Partial => result.partial = Some(true),
+                Notice::Unlisted => result.unlisted = Some(true),
+                Notice::Emptied(cells) => result.emptied = Some(cells),
                 Notice::Replaced { cells, hidden } => {
-                    (result["replaced"], result["hidden"]) = (cells.into(), hidden.into())
+                    (result.replaced, result.hidden) = (Some(cells), Some(hidden))
                 }
             }
         }
@@ -230,7 +231,7 @@ impl WorkbookReplica {
     }
 
     /// Waits for the values of all formulas.
-    fn computed(&mut self) -> Result<Arc<Values>, Problem> {
+    pub(super) fn computed(&mut self) -> Result<Arc<Values>, Problem> {
         let evaluator = match &mut self.evaluator {
             Some(evaluator) => evaluator,
             none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentOptions;
 use shared::client::document::{DocumentClient, LogId};
 use shared::client::{ClientError, Event, Subscription};
 use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
@@ -51,7 +51,7 @@ const RELAY_PAUSE_MAX: Duration = Duration::from_millis(15);
 pub(super) struct Actor {
     pub(super) context: Arc<Context>,
     pub(super) id: DocumentId,
-    pub(super) kind: Kind,
+    pub(super) options: DocumentOptions,
     pub(super) document_client: DocumentClient,
     subscription: Subscription,
     pub(super) room: Room,
@@ -114,7 +114,7 @@ enum Wake {
 impl Actor {
     pub(super) fn new(
         context: Arc<Context>,
-        kind: Kind,
+        options: DocumentOptions,
         document_client: DocumentClient,
         subscription: Subscription,
         room: Room,
@@ -124,7 +124,7 @@ impl Actor {
         let now = Instant::now();
         Actor {
             id: document_client.id().clone(),
-            kind,
+            options,
             publications: Publications::new(document_client.clone(), context.metrics.clone()),
             document_client,
             subscription,
@@ -345,7 +345,7 @@ impl Actor {
     /// Carries out the effects, and those that follow from them.
     async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), End> {
         loop {
-            out.publish.drain(..).for_each(|update| self.publications.publish(update));
+            out.publish.drain(..).for_each(|edit| self.publications.publish(edit));
             out.presence.drain(..).for_each(|update| self.publications.announce(update));
             out.stateless.drain(..).for_each(|stateless| self.publications.broadcast(stateless));
             if self.room.take_changed() {

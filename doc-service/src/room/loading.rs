@@ -6,8 +6,7 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-use rustidocs_document::{Document, Kind};
+use rustidocs_document::{Document, DocumentOptions, Kind};
 use shared::client::document::{CatchUp, DocumentClient, LogId, Opened, State};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
@@ -26,11 +25,12 @@ impl Actor {
     /// Opens a document. It subscribes first and then reads state and log, so that no update is missed in
     /// between.
     pub(super) async fn open(context: Arc<Context>, id: DocumentId) -> Result<Actor, End> {
-        let kind = match foreign::take(&context.client, &context.memory, &id).await? {
-            Found::Document(meta) => meta.kind,
-            Found::Nothing => Kind::Text,
-            Found::Deleted => return Err(End::Closed(CloseReason::Deleted)),
-        };
+        let options @ DocumentOptions { kind, .. } =
+            match foreign::take(&context.catalog, &context.memory, &id).await? {
+                Found::Document(meta) => meta.options(),
+                Found::Nothing => Kind::Text.into(),
+                Found::Deleted => return Err(End::Closed(CloseReason::Deleted)),
+            };
         let Opened { document_client, subscription, content } =
             DocumentClient::open(&context.client, &id).await.map_err(|error| End::away(&error))?;
         let (position, covers) = (content.position, covers(&content));
@@ -47,10 +47,12 @@ impl Actor {
         let metrics = context.metrics.clone();
         let room = match weighed.whole(kind) {
             Some(state) => Room::stored(kind, state, weighed.known.clone(), size, metrics, now),
-            None => Room::new(merge(&context, &id, kind, weight, weighed.content).await?, size, metrics, now),
+            None => {
+                Room::new(merge(&context, &id, options, weight, weighed.content).await?, size, metrics, now)
+            }
         };
         tracing::info!(document = %id, weight, %position, "a document is open");
-        Ok(Actor::new(context, kind, document_client, subscription, room, saving, position))
+        Ok(Actor::new(context, options, document_client, subscription, room, saving, position))
     }
 
     /// Loads the document, if the room has only its stored bytes.
@@ -58,7 +60,8 @@ impl Actor {
         let Some(update) = self.room.stored_update() else { return Ok(()) };
         let state = Some(State { covers: self.saving.covers, update });
         let content = CatchUp { state, entries: Vec::new(), position: self.position };
-        let document = merge(&self.context, &self.id, self.kind, self.room.size().weight(), content).await?;
+        let document =
+            merge(&self.context, &self.id, self.options, self.room.size().weight(), content).await?;
         self.room.give(document);
         Ok(())
     }
@@ -74,8 +77,7 @@ impl Actor {
         if let Some(state) = content.state {
             self.room.read_state(&state.update, &mut out);
         }
-        let updates: Vec<Bytes> = content.entries.into_iter().map(|entry| entry.update).collect();
-        self.room.read(&updates, Instant::now(), &mut out);
+        self.room.read(&content.entries, Instant::now(), &mut out);
         self.position = content.position;
         Ok(out)
     }
@@ -105,7 +107,7 @@ impl Actor {
         self.saving = Saving::new(&self.context, covers);
         let weighed = load::weigh(&self.context.memory, content).await?;
         let (state, log, weight) = (weighed.state, weighed.log, weighed.weight());
-        let document = merge(&self.context, &self.id, self.kind, weight, weighed.content).await?;
+        let document = merge(&self.context, &self.id, self.options, weight, weighed.content).await?;
         self.position = position;
         self.room.replace(document, &mut out);
         if out.broken {
@@ -128,11 +130,11 @@ fn covers(content: &CatchUp) -> LogId {
 async fn merge(
     context: &Context,
     id: &DocumentId,
-    kind: Kind,
+    options: DocumentOptions,
     weight: usize,
     content: CatchUp,
 ) -> Result<Document, End> {
-    let loaded = context.memory.with_copy(weight, move || load::merge(kind, content)).await??;
+    let loaded = context.memory.with_copy(weight, move || load::merge(options, content)).await??;
     load::remove_culprits(&context.client, id, &loaded.culprits).await.map_err(|error| End::away(&error))?;
     Ok(loaded.document)
 }

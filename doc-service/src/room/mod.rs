@@ -6,6 +6,7 @@
 //! - [`participants`]: its clients. [`presence`]: their awareness states, and the right to send them.
 //!   `echo`: answers of clients that may only read. [`in_flight`]: published edits that are not yet seen or
 //!   saved.
+//! - [`authorship`]: the author of a client's edits.
 //! - [`request`]: requests of clients. `questions`: those that take long. [`message`]: all messages to a
 //!   room.
 //! - [`life`]: opens and closes a document. [`actor`]: the task that drives the state machine.
@@ -25,6 +26,7 @@
 //! typing into a room whose edits nobody else will see.
 
 mod actor;
+pub mod authorship;
 mod echo;
 pub mod in_flight;
 mod life;
@@ -51,6 +53,7 @@ use shared::rt::time::Duration;
 pub use state::{Effects, Room};
 
 use crate::beat::Beat;
+use crate::catalog::Catalog;
 use crate::memory::Memory;
 use crate::metrics::Metrics;
 
@@ -59,6 +62,8 @@ use crate::metrics::Metrics;
 pub struct Context {
     /// Client of the cluster.
     pub client: Client,
+    /// The list of documents.
+    pub catalog: Catalog,
     /// The memory of all documents.
     pub memory: Arc<Memory>,
     /// Counters of the service.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
 use shared::rt::time::{Duration, Instant};
 
-use crate::outbox::{CloseReason, Outbox};
+use super::authorship::Authorship;
+use crate::outbox::{CloseReason, Extras, Outbox};
 
 /// Interval at which a client is asked for the edits that its own edits build on. They may have arrived in
 /// another way meanwhile.
@@ -23,6 +25,8 @@ pub struct ParticipantId(pub u64);
 #[derive(Debug)]
 pub struct Participant {
     outbox: Outbox,
+    /// The author of its edits.
+    pub authorship: Authorship,
     /// True if it asked for *saved* messages (`?saved=1`).
     pub wants_saved: bool,
     /// State vector of its saved edits.
@@ -95,6 +99,7 @@ impl Participants {
         let (weight_behind, is_told, alive_check) = Default::default();
         let participant = Participant {
             outbox,
+            authorship: Authorship::default(),
             wants_saved,
             saved,
             sent_edits,
@@ -191,11 +196,12 @@ impl Participants {
     }
 
     /// Queues messages for everybody. A client whose outbox is full closes its own connection and then
-    /// leaves.
+    /// leaves. Only those who asked for them get the authors behind edits.
     pub fn send_all(&self, messages: &[Bytes]) {
         if messages.is_empty() {
             return;
         }
+        let plain: Vec<Bytes> = messages.iter().map(|it| it.slice(..split_author(it).0.len())).collect();
         for participant in self.members.values() {
             #[cfg(feature = "sim")]
             if shared::rt::sim::is_planted("fan-out-dropped")
@@ -204,7 +210,8 @@ impl Participants {
             {
                 continue;
             }
-            participant.outbox.push(messages);
+            let takes_authors = participant.outbox.extras() == Extras::Authors;
+            participant.outbox.push(if takes_authors { messages } else { &plain });
         }
     }
 
@@ -213,7 +220,7 @@ impl Participants {
         if messages.is_empty() {
             return;
         }
-        for participant in self.members.values().filter(|participant| participant.outbox.takes_stateless()) {
+        for participant in self.members.values().filter(|it| it.outbox.extras() == Extras::Stateless) {
             participant.outbox.push(messages);
         }
     }

@@ -136,6 +136,11 @@ impl Presence {
         self.speak_for_many.insert(id);
     }
 
+    /// Returns true if a connection may announce any number of clients.
+    pub fn speaks_for_many(&self, id: ParticipantId) -> bool {
+        self.speak_for_many.contains(&id)
+    }
+
     /// Applies an awareness update from the channel, and returns the ids of its clients.
     ///
     /// # Errors

@@ -20,6 +20,7 @@ use shared::rt::time::{Duration, timeout};
 
 use super::in_flight::PublicationNumber;
 use super::request::Stateless;
+use super::state::Publication;
 use crate::metrics::Metrics;
 
 /// Time limit for publishing an awareness message. A caret position that arrives later is useless.
@@ -65,12 +66,12 @@ impl Publications {
     }
 
     /// Adds an edit. [`Publications::send_new`] sends it.
-    pub(super) fn publish(&mut self, update: Bytes) {
+    pub(super) fn publish(&mut self, Publication { update, author }: Publication) {
         let (document_client, counted) = (self.document_client.clone(), Waiting::count(&self.metrics));
         let held = Held::new(&self.edit_bytes, update.len());
         let publish = async move {
             let _both = (counted, held);
-            document_client.publish(update).await
+            document_client.publish_as(update, author).await
         };
         self.edits.push(publish.boxed());
     }

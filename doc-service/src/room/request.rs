@@ -1,6 +1,7 @@
 //! Requests of a client to its room. The connection has already checked them.
 
 use bytes::Bytes;
+use rustidocs_document::people::Author;
 use shared::protocol::StateVector;
 
 /// One request of one client.
@@ -19,6 +20,8 @@ pub enum Request {
     /// This client is a part of the service, and announces many people. No message of a WebSocket client
     /// becomes this request.
     SpeakForMany,
+    /// The following edits are by this author. No message of a WebSocket client becomes this request either.
+    Author(Box<Author>),
 }
 
 /// A text for the other clients of the document, which is not stored.

@@ -119,9 +119,10 @@ impl Actor {
         let (room, asks) = mpsc::channel(1);
         let mut job = Job {
             client: self.context.client.clone(),
+            catalog: self.context.catalog.clone(),
             memory: self.context.memory.clone(),
             id: self.id.clone(),
-            kind: self.kind,
+            options: self.options,
             weight: self.room.size().weight(),
             holder: self.context.holder.clone(),
             covers: self.saving.covers,
@@ -156,8 +157,8 @@ impl Actor {
     async fn answer_save(&mut self, ask: Ask, now: Instant, out: &mut Effects) -> Result<(), End> {
         // A save that has given up no longer waits for its answer.
         match ask {
-            Ask::Merge(updates, reply) => {
-                self.room.read(&updates, now, out);
+            Ask::Merge(entries, reply) => {
+                self.room.read(&entries, now, out);
                 let _ = reply.send(());
             }
             Ask::MergeState(state, reply) => {
@@ -213,6 +214,9 @@ impl Actor {
             }
             Saved::ByAnother => self.saving.ticker.failed(now),
             Saved::Deleted => return Err(End::Closed(CloseReason::Deleted)),
+            Saved::Created => {
+                return Err(End::Closed(CloseReason::ClusterAway("the document is loaded anew".into())));
+            }
             Saved::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "no snapshot can be taken");
                 metrics.snapshot_failures_total.inc();

@@ -58,13 +58,15 @@ const TOO_LONG: &str = "it is too long";
 /// # Errors
 ///
 /// A request to the cluster failed, or the document cannot be loaded.
-pub async fn take(client: &Client, memory: &Memory, id: &DocumentId) -> Result<Found, CatalogError> {
+pub async fn take(catalog: &Catalog, memory: &Memory, id: &DocumentId) -> Result<Found, CatalogError> {
+    let client = catalog.client();
     for _ in 0..TRIES {
         let (stored, _) = Stored::read(client, id, Vec::new()).await?;
         let found = stored.found();
         if found == Found::Deleted || !stored.is_foreign().await? {
             return Ok(found);
         }
+        let is_new = found == Found::Nothing;
         let meta = match found {
             Found::Document(meta) => meta,
             Found::Nothing | Found::Deleted => Meta::of_unknown(id, now_ms()),
@@ -74,8 +76,11 @@ pub async fn take(client: &Client, memory: &Memory, id: &DocumentId) -> Result<F
                 .transaction(id.snapshot_key(), [refuse(id, "it is no string"), meta.set_missing()].concat())
                 .await?;
         } else if take_one(client, memory, &meta, &stored).await? {
+            if is_new {
+                catalog.webhooks.created(&meta).await;
+            }
             // If this fails, the next save adds the document to the list.
-            if let Err(error) = Catalog::new(client.clone()).list_as(id, &meta.workspace, now_ms()).await {
+            if let Err(error) = catalog.modified(&meta, now_ms()).await {
                 tracing::warn!(document = %id, %error, "the document is not listed yet");
             }
             return Ok(Found::Document(meta));
@@ -238,7 +243,7 @@ impl ForeignValue {
     }
 
     fn load(&self, client: ClientId) -> Option<Document> {
-        load::merge_as(self.kind, client, self.content.clone()).ok().map(|loaded| loaded.document)
+        load::merge_as(self.kind.into(), client, self.content.clone()).ok().map(|loaded| loaded.document)
     }
 }
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::update::Update;
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Document, DocumentOptions, Kind, READ_ONLY_CLIENT, text};
 use rustidocs_sheet::Workbook;
-use shared::client::document::{CatchUp, DocumentClient, LogId, State};
+use shared::client::document::{CatchUp, DocumentClient, LogEntry, LogId, State};
 use shared::client::{Client, ClientError, Command};
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
@@ -33,12 +33,14 @@ const TRIES: usize = 6;
 pub struct Job {
     /// Client of the cluster.
     pub client: Client,
+    /// The list of documents.
+    pub catalog: Catalog,
     /// The memory for copies of the document.
     pub memory: Arc<Memory>,
     /// Id of the document.
     pub id: DocumentId,
-    /// Kind of the document.
-    pub kind: Kind,
+    /// The options with which the room has loaded the document.
+    pub options: DocumentOptions,
     /// Weight of the document, bytes.
     pub weight: usize,
     /// Name of this service as holder of the lease.
@@ -71,8 +73,8 @@ pub enum StateNeed {
 /// Requests of a save to its room.
 #[derive(Debug)]
 pub enum Ask {
-    /// Merges these updates from the log.
-    Merge(Vec<Bytes>, oneshot::Sender<()>),
+    /// Merges these entries of the log.
+    Merge(Vec<LogEntry>, oneshot::Sender<()>),
     /// Merges this state.
     MergeState(Bytes, oneshot::Sender<()>),
     /// Tells if the room has heard updates before this save that were not in the log.
@@ -140,6 +142,8 @@ pub enum Saved {
     ByAnother,
     /// The document was deleted.
     Deleted,
+    /// The document was created with other options after the room had opened it.
+    Created,
     /// The document is damaged and must be loaded again.
     Damaged(String),
     /// Nothing was written, for this reason. The log still has every edit.
@@ -184,11 +188,13 @@ impl Job {
             Stored::read(&self.client, &self.id, lease::take(&self.id, &self.holder)).await?;
         let has_lease = lease::is_held(&lease, &self.holder);
         let found = stored.found();
-        if found == Found::Deleted {
-            return Ok(Saved::Deleted);
+        match &found {
+            Found::Deleted => return Ok(Saved::Deleted),
+            Found::Document(meta) if meta.options() != self.options => return Ok(Saved::Created),
+            _ => {}
         }
         if stored.is_foreign().await? {
-            foreign::take(&self.client, &self.memory, &self.id).await?;
+            foreign::take(&self.catalog, &self.memory, &self.id).await?;
             return Err(Stop::Again);
         }
         let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
@@ -200,8 +206,10 @@ impl Job {
         if !with_state && !has_lease {
             return Ok(Saved::ByAnother);
         }
-        let permit =
-            self.memory.copy(if with_state || self.kind == Kind::Sheet { self.weight } else { 0 }).await?;
+        let permit = self
+            .memory
+            .copy(if with_state || self.options.kind == Kind::Sheet { self.weight } else { 0 })
+            .await?;
         let Capture { content, state } = self.ask(|reply| Ask::Capture { with_state, reply }).await?;
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
         let mut size = None;
@@ -211,7 +219,17 @@ impl Job {
             size = Some(written);
         }
         drop(permit);
-        commands.extend(self.note_modified(found, self.is_modified || differs).await?);
+        let (meta, is_new) = match found {
+            Found::Document(meta) if meta.created > 0 => (meta, false),
+            // A document that nobody created gets its fields now.
+            _ => (Meta { kind: self.options.kind, ..Meta::of_unknown(&self.id, now_ms()) }, true),
+        };
+        if is_new {
+            commands.extend(meta.set_missing());
+        }
+        if is_new || self.is_modified || differs {
+            commands.push(self.note_modified(&meta).await?);
+        }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
             (true, false) => Some(lease::renew(&self.id, &self.holder)),
@@ -220,6 +238,9 @@ impl Job {
         if !stored.replace(&self.client, commands).await? {
             // Another service has saved, another program has written the text, or the title has changed.
             return Err(Stop::Again);
+        }
+        if is_new {
+            self.catalog.webhooks.created(&meta).await;
         }
         if with_state {
             self.covers = self.position;
@@ -252,8 +273,7 @@ impl Job {
             self.covers = covers;
         }
         for entries in content.entries.chunks(ROOM_BATCH_MESSAGES) {
-            let updates = entries.iter().map(|entry| entry.update.clone()).collect();
-            self.ask(|reply| Ask::Merge(updates, reply)).await?;
+            self.ask(|reply| Ask::Merge(entries.to_vec(), reply)).await?;
         }
         self.position = content.position;
         Ok(())
@@ -266,7 +286,8 @@ impl Job {
         content: Content,
         with_state: bool,
     ) -> Result<(Vec<Command>, bool), Stop> {
-        let (id, kind, shows, old) = (self.id.clone(), self.kind, self.position, stored.readable().clone());
+        let (id, kind, shows, old) =
+            (self.id.clone(), self.options.kind, self.position, stored.readable().clone());
         let readable = match content {
             Content::Text(text) => text,
             Content::Sheet(workbook) => match task::spawn_blocking(move || export::csv(&workbook)).await {
@@ -300,7 +321,7 @@ impl Job {
 
     /// Checks that a state can be loaded. Returns the commands that replace the log by it, and its size.
     async fn state_commands(&self, state: Encoded) -> Result<(Vec<Command>, Size), Stop> {
-        let (id, kind, covers) = (self.id.clone(), self.kind, self.position);
+        let (id, kind, covers) = (self.id.clone(), self.options.kind, self.position);
         let log = DocumentClient::new(&self.client, &self.id);
         let writing = memory::work(self.weight, move || {
             let Encoded { update, known, waiting, least_weight } = state;
@@ -319,23 +340,12 @@ impl Job {
         writing.await?.ok_or_else(|| Stop::Saved(Saved::Damaged("the state cannot be read back".into())))
     }
 
-    /// Moves a modified document to the top of its list. Returns the commands for its metadata.
-    async fn note_modified(&self, found: Found, is_modified: bool) -> Result<Vec<Command>, Stop> {
+    /// Moves a modified document to the top of its list. Returns the command for its metadata.
+    async fn note_modified(&self, meta: &Meta) -> Result<Command, Stop> {
         let now = now_ms();
-        let (meta, mut commands) = match found {
-            Found::Document(_) if !is_modified => return Ok(Vec::new()),
-            Found::Document(meta) if meta.created > 0 => (meta, Vec::new()),
-            // A document that nobody created gets its fields now.
-            _ => {
-                let meta = Meta { kind: self.kind, ..Meta::of_unknown(&self.id, now) };
-                let commands = meta.set_missing();
-                (meta, commands)
-            }
-        };
-        commands.push(Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string()));
         // The document is listed first. The list skips documents that do not exist, but nobody would find a
         // document that is saved and not listed.
-        match Catalog::new(self.client.clone()).list_as(&self.id, &meta.workspace, now).await {
+        match self.catalog.modified(meta, now).await {
             // Another program keeps a different value at the list's key. This is no reason to leave documents
             // unsaved.
             Err(CatalogError::Cluster(ClientError::Server(error))) => {
@@ -343,7 +353,7 @@ impl Job {
             }
             listed => listed?,
         }
-        Ok(commands)
+        Ok(Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string()))
     }
 
     async fn ask<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, Stop> {

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{BadUpdate, Document, Kind, READ_ONLY_CLIENT, rebuild};
+use rustidocs_document::{BadUpdate, Document, DocumentOptions, Kind, READ_ONLY_CLIENT, rebuild};
 use rustidocs_sheet::genesis::genesis;
 use shared::client::document::{CatchUp, DocumentClient, LogId};
 use shared::client::{Client, ClientError, Command};
@@ -126,14 +126,18 @@ pub struct Loaded {
 /// # Errors
 ///
 /// [`CatalogError::Damaged`] if the state itself cannot be read.
-pub fn merge(kind: Kind, content: CatchUp) -> Result<Loaded, CatalogError> {
-    merge_as(kind, READ_ONLY_CLIENT, content)
+pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<Loaded, CatalogError> {
+    merge_as(options.into(), READ_ONLY_CLIENT, content)
 }
 
 /// Like [`merge`], for a document that is edited with this client id.
-pub(super) fn merge_as(kind: Kind, client: ClientId, content: CatchUp) -> Result<Loaded, CatalogError> {
+pub(super) fn merge_as(
+    options: DocumentOptions,
+    client: ClientId,
+    content: CatchUp,
+) -> Result<Loaded, CatalogError> {
     let state = state_of(&content);
-    let mut document = Document::load(kind, client, state).and_then(with_first_sheet).map_err(damaged)?;
+    let mut document = Document::load(options, client, state).and_then(with_first_sheet).map_err(damaged)?;
     let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
     let refused = document.apply_log(&updates).iter().filter(|applied| applied.is_err()).count();
     if !document.is_broken() {
@@ -142,7 +146,7 @@ pub(super) fn merge_as(kind: Kind, client: ClientId, content: CatchUp) -> Result
         }
         return Ok(Loaded { document, culprits: Vec::new() });
     }
-    let rebuilt = rebuild(kind, client, state, &updates).map_err(damaged)?;
+    let rebuilt = rebuild(options, client, state, &updates).map_err(damaged)?;
     let culprits = rebuilt.culprits.iter().filter_map(|at| Some(content.entries.get(*at)?.id)).collect();
     Ok(Loaded { document: with_first_sheet(rebuilt.document).map_err(damaged)?, culprits })
 }
@@ -176,9 +180,9 @@ pub async fn encoded(
     found: Found,
 ) -> Result<EncodedDocument, CatalogError> {
     let content = DocumentClient::new(client, id).load().await?;
-    let kind = match found {
-        Found::Document(meta) => meta.kind,
-        Found::Nothing if content.state.is_some() || !content.entries.is_empty() => Kind::Text,
+    let options @ DocumentOptions { kind, .. } = match found {
+        Found::Document(meta) => meta.options(),
+        Found::Nothing if content.state.is_some() || !content.entries.is_empty() => Kind::Text.into(),
         Found::Nothing | Found::Deleted => return Err(CatalogError::Unknown(id.clone())),
     };
     let weighed = weigh(memory, content).await?;
@@ -187,7 +191,7 @@ pub async fn encoded(
         return Ok(EncodedDocument { kind, update, weight });
     }
     let encode =
-        move || merge(kind, weighed.content)?.document.encode_since(&StateVector::new()).map_err(damaged);
+        move || merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(damaged);
     Ok(EncodedDocument { kind, update: memory.with_copy(weight, encode).await??.into(), weight })
 }
 
@@ -227,7 +231,7 @@ mod tests {
 
     fn entries(updates: Vec<Bytes>) -> Vec<LogEntry> {
         let id = |at: usize| LogId { ms: 1, sequence: at as u64 };
-        updates.into_iter().enumerate().map(|(at, update)| LogEntry { id: id(at + 1), update }).collect()
+        updates.into_iter().enumerate().map(|(at, update)| LogEntry::new(id(at + 1), update)).collect()
     }
 
     #[test]

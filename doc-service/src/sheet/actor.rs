@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::EvaluatorClient;
+use rustidocs_document::people::Author;
 use rustidocs_sheet::SheetDocument;
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use shared::names::DocumentId;
@@ -22,7 +23,7 @@ use super::view_outbox::ViewOutbox;
 use crate::auth::Rights;
 use crate::auth::quota::QuotaPermit;
 use crate::gateway::room_connection::{Outgoing, RoomConnection};
-use crate::outbox::{CloseReason, Frame, Waiting};
+use crate::outbox::{CloseReason, Extras, Frame, Waiting};
 use crate::room::Request;
 use crate::room::request::NOTHING;
 use crate::service::Service;
@@ -56,7 +57,7 @@ const BATCH_MESSAGES: usize = 32;
 #[derive(Debug)]
 pub(super) enum ToSheet {
     /// A browser joins.
-    Join(Rights, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
+    Join(Rights, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// A message of a browser. The answer is the time that it took.
     Ask(SheetClientId, Box<Numbered>, oneshot::Sender<Duration>),
     /// The rights of a browser have changed.
@@ -97,7 +98,7 @@ pub(super) async fn run(
     forget();
     inbox.close();
     while let Some(message) = inbox.recv().await {
-        if let (ToSheet::Join(_, reply), End::Closed(reason)) = (message, &end) {
+        if let (ToSheet::Join(.., reply), End::Closed(reason)) = (message, &end) {
             let _ = reply.send(Err(reason.clone()));
         }
     }
@@ -158,7 +159,7 @@ enum Wake {
 
 impl Actor {
     async fn open(service: Arc<Service>, id: DocumentId) -> Result<Actor, CloseReason> {
-        let connection = RoomConnection::join(&service, &id, StateVector::new()).await?;
+        let connection = RoomConnection::join(&service, &id, StateVector::new(), Extras::None).await?;
         let late = |_| CloseReason::ClusterAway("the document does not arrive".into());
         let (update, rest) = timeout(LOAD_DEADLINE, connection.first_state()).await.map_err(late)??;
         let (computed, bytes) = (Arc::new(Notify::new()), update.len());
@@ -257,9 +258,9 @@ impl Actor {
 
     fn ask(&mut self, message: ToSheet) {
         match message {
-            ToSheet::Join(rights, reply) => {
+            ToSheet::Join(rights, author, reply) => {
                 let view_outbox = ViewOutbox::new(self.taken.clone());
-                let joined = self.session.join(view_outbox.clone(), rights);
+                let joined = self.session.join(view_outbox.clone(), rights, author);
                 let id = joined.as_ref().ok().copied();
                 self.last_permit = None;
                 if let (Err(_), Some(id)) = (reply.send(joined.map(|id| (id, view_outbox))), id) {
@@ -347,7 +348,7 @@ impl Actor {
             *before = Some(self.session.made());
             // When this empty edit is saved, everything in the answer is saved too.
             self.session.count_edit();
-            self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING)));
+            self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING), Author::default()));
         }
     }
 
@@ -371,7 +372,7 @@ impl Actor {
         let (service, id, known) = (self.service.clone(), self.id.clone(), self.session.known());
         self.membership = Membership::Joining(task::spawn(async move {
             sleep(REJOIN_PAUSE).await;
-            RoomConnection::join(&service, &id, known).await
+            RoomConnection::join(&service, &id, known, Extras::None).await
         }));
         Ok(())
     }
@@ -422,7 +423,7 @@ impl Actor {
     fn hand_over(&mut self) {
         let edits = self.session.take_edits();
         if let Membership::Joined { connection, before: Some(_) } = &self.membership {
-            self.outgoing.extend(edits.into_iter().map(Outgoing::Edit));
+            self.outgoing.extend(edits.into_iter().map(|(update, author)| Outgoing::Edit(update, author)));
             connection.send(&mut self.outgoing);
         }
     }

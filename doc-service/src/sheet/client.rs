@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
+use rustidocs_document::people::Author;
 use rustidocs_editor::User;
 use rustidocs_sheet::{CellRange, Position, Sheet, SheetId};
 use shared::limits::{SHEET_NOTES_MAX, SHEET_SHOWN_CHARS_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEW_LINES_MAX};
@@ -28,6 +29,8 @@ const UNSAVED_MAX: usize = 1_024;
 pub struct SheetClient {
     pub(super) view_outbox: ViewOutbox,
     pub(super) user: User,
+    /// The author that its token names.
+    pub(super) author: Author,
     /// Its Yjs client id in awareness messages.
     pub(super) awareness_id: ClientId,
     /// The shown sheet.
@@ -170,6 +173,7 @@ impl SheetClient {
     pub(super) fn new(
         view_outbox: ViewOutbox,
         user: User,
+        author: Author,
         awareness_id: ClientId,
         sheet: SheetId,
     ) -> SheetClient {
@@ -178,6 +182,7 @@ impl SheetClient {
         SheetClient {
             view_outbox,
             user,
+            author,
             awareness_id,
             sheet,
             view: FIRST_VIEW,
@@ -244,8 +249,13 @@ mod tests {
 
     #[test]
     fn an_action_is_saved_when_all_its_edits_are() {
-        let mut client =
-            SheetClient::new(ViewOutbox::new(Arc::default()), User::writer("Ana"), 1, "s0".into());
+        let mut client = SheetClient::new(
+            ViewOutbox::new(Arc::default()),
+            User::writer("Ana"),
+            Author::default(),
+            1,
+            "s0".into(),
+        );
         client.acted(1, 2);
         client.acted(2, 2);
         client.acted(3, 5);

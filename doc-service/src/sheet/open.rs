@@ -6,6 +6,7 @@ use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
 use rustidocs_document::Kind;
 use rustidocs_document::catalog::Found;
+use rustidocs_document::people::Author;
 use shared::limits::{SHEET_INBOX_MESSAGES_MAX, SHEETS_SHOWN_MAX};
 use shared::names::DocumentId;
 use shared::rt::task;
@@ -86,7 +87,12 @@ impl OpenSheets {
     ///
     /// # Errors
     /// There is no such document, it is no sheet, or it cannot be opened now.
-    pub async fn join(self: &Arc<Self>, id: &DocumentId, rights: Rights) -> Result<Place, CloseReason> {
+    pub async fn join(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        rights: Rights,
+        author: Author,
+    ) -> Result<Place, CloseReason> {
         let found = self.service.catalog.find(id).await;
         match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
             Found::Document(meta) if meta.kind == Kind::Sheet => {}
@@ -101,7 +107,7 @@ impl OpenSheets {
             let sheet = self.sheet(id)?;
             let (reply, answer) = oneshot::channel();
             let asked = async {
-                sheet.send(ToSheet::Join(rights, reply)).await.ok()?;
+                sheet.send(ToSheet::Join(rights, author.clone(), reply)).await.ok()?;
                 answer.await.ok()
             };
             match timeout(OPEN_DEADLINE, asked).await {

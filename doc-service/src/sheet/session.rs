@@ -7,12 +7,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::BadUpdate;
+use rustidocs_document::people::Author;
 use rustidocs_document::people::Role;
 use rustidocs_document::people::person::Person;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Bounds, Refusal, User};
 use rustidocs_sheet::changes::REORDERED;
-use rustidocs_sheet::{Author, CellKey, Change, EditError, Position, Sheet, SheetDocument, SheetId};
+use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, Position, Sheet, SheetDocument, SheetId};
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
 use shared::rt::time::{Duration, Instant};
@@ -54,7 +55,7 @@ pub struct SheetSession {
     /// The people in the document.
     pub(super) people: People,
     /// Edits that were not handed over yet.
-    edits: Vec<Bytes>,
+    edits: Vec<(Bytes, Author)>,
     /// Number of all edits.
     made: u64,
     /// Number of saved edits.
@@ -101,7 +102,12 @@ impl SheetSession {
     /// # Errors
     ///
     /// The document is full of people, or has no sheet.
-    pub fn join(&mut self, view_outbox: ViewOutbox, rights: Rights) -> Result<SheetClientId, CloseReason> {
+    pub fn join(
+        &mut self,
+        view_outbox: ViewOutbox,
+        rights: Rights,
+        author: Author,
+    ) -> Result<SheetClientId, CloseReason> {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
             return Err(CloseReason::Full("people in this sheet"));
         }
@@ -112,13 +118,14 @@ impl SheetSession {
         let id = SheetClientId(self.joined);
         let person = Person::new("", None);
         let user = User {
-            id: Author(id.0),
+            id: AuthorId(id.0),
             role: role(rights),
             bounds: Bounds::Shared,
             ..User::writer(&person.name)
         };
         let awareness_id = self.people.join(person);
-        self.clients.insert(id, SheetClient::new(view_outbox, user, awareness_id, first.id().clone()));
+        self.clients
+            .insert(id, SheetClient::new(view_outbox, user, author, awareness_id, first.id().clone()));
         Ok(id)
     }
 
@@ -163,7 +170,7 @@ impl SheetSession {
     }
 
     /// Takes the new edits, in order.
-    pub fn take_edits(&mut self) -> Vec<Bytes> {
+    pub fn take_edits(&mut self) -> Vec<(Bytes, Author)> {
         std::mem::take(&mut self.edits)
     }
 
@@ -428,7 +435,7 @@ mod tests {
     fn who_looks_elsewhere_all_the_time_gets_the_latest_view_after_a_pause() {
         let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, None);
         let view_outbox = ViewOutbox::new(Arc::default());
-        let id = session.join(view_outbox.clone(), Rights { write: true }).unwrap();
+        let id = session.join(view_outbox.clone(), Rights { write: true }, Author::default()).unwrap();
         let (now, took) = (Instant::now(), Duration::from_millis(20));
         let next = || match view_outbox.next().now_or_never() {
             Some(Next::Update(view_update)) => serde_json::from_str::<Value>(&view_update).unwrap(),

@@ -49,7 +49,9 @@ pub async fn serve(
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    let joined = pulse.during(&mut sink, pin!(sheets.join(id, authorization.rights()))).await;
+    let joined = pulse
+        .during(&mut sink, pin!(sheets.join(id, authorization.rights(), authorization.claims().author())))
+        .await;
     let place = match joined {
         Ok(place) => place,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
@@ -122,14 +124,7 @@ async fn read(
                 continue;
             }
             Ok(Message::Close(_)) => return None,
-            Err(error) => {
-                return match broken(error) {
-                    Some(CloseReason::TooBig(what, _)) => {
-                        Some(CloseReason::TooBig(what, SHEET_MESSAGE_BYTES_MAX))
-                    }
-                    other => other,
-                };
-            }
+            Err(error) => return broken(error, SHEET_MESSAGE_BYTES_MAX),
         }
         incoming.handled();
         if let Some(time) = rate.take(Instant::now()) {

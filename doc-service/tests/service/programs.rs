@@ -76,3 +76,22 @@ fn rich_text_maps_and_arrays_are_read_by_http_and_in_the_snapshot() {
         assert_eq!((&all["text"], &all["types"]), (&json!(text), &types));
     }
 }
+
+#[test]
+fn a_document_that_keeps_deleted_content_shows_an_earlier_snapshot() {
+    let mut stage = Stage::ours();
+    let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
+    for (name, keep_deleted) in [("kept", true), ("plain", false)] {
+        let post =
+            |path: &str, body| request(&stage.service, "POST", &format!("/documents{path}"), Some(body));
+        post("", json!({ "kind": "text", "id": name, "keep_deleted": keep_deleted }));
+        post(&format!("/{name}/edits"), json!([{ "do": "append", "text": "tea and cake" }]));
+        application.ask("snapshot", json!({ "name": name }));
+        post(&format!("/{name}/edits"), json!([{ "do": "delete", "find": " and cake" }]));
+    }
+    // It writes states, and drops the logs.
+    stage.service.terminate();
+    stage.service.start();
+    let earlier = ["kept", "plain"].map(|name| application.ask("earlier", json!({ "name": name })));
+    assert_eq!(earlier, ["tea and cake", "tea"]);
+}

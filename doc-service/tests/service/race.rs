@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use doc_service::catalog::Catalog;
 use doc_service::memory::Memory;
 use doc_service::save::foreign;
 use doc_service::save::job::{Ask, Capture, Job, Saved, StateNeed};
@@ -22,7 +23,8 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
         client: client.clone(),
         memory: Arc::new(Memory::new(1 << 30)),
         id: notes(),
-        kind: Kind::Text,
+        options: Kind::Text.into(),
+        catalog: Catalog::new(client.clone()),
         weight: 0,
         holder: "one of two".into(),
         covers: LogId::START,
@@ -46,8 +48,8 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
                 document.merge_snapshot(&state).unwrap();
                 reply.send(()).unwrap();
             }
-            Ask::Merge(updates, reply) => {
-                updates.iter().for_each(|update| drop(document.apply(update).unwrap()));
+            Ask::Merge(entries, reply) => {
+                entries.iter().for_each(|entry| drop(document.apply(&entry.update).unwrap()));
                 reply.send(()).unwrap();
             }
             Ask::HasUnlogged(reply) => reply.send(false).unwrap(),
@@ -84,7 +86,7 @@ async fn a_value_that_was_taken_during_a_save_is_not_overwritten_and_counts_once
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let sets = async |text: &str| {
         client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
-        foreign::take(&client, &Memory::new(1 << 30), &notes()).await.unwrap();
+        foreign::take(&Catalog::new(client.clone()), &Memory::new(1 << 30), &notes()).await.unwrap();
     };
     let mut counter = document("count 1");
     save(&client, &mut counter, async {}).await;

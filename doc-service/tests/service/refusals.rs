@@ -118,6 +118,8 @@ fn too_little() -> Vec<Row> {
     let text = |id: &str| Some(json!({ "kind": "text", "id": id }));
     let title = Some(json!({ "title": "Mine" }));
     let link = Some(json!({ "role": "admin" }));
+    let writer = token(json!({ "everything": true, "role": "write" }));
+    let hook = Some(json!({ "url": "http://127.0.0.1:1/hook" }));
     let not_for_this = "not for this";
     vec![
         row("another document", "GET /documents/plan", &read, None, 403, not_for_this),
@@ -157,16 +159,14 @@ fn too_little() -> Vec<Row> {
         row("a writer revokes a link", "DELETE /links/notes?link=x", &write, None, 403, "role admin"),
         row("a link to another document", "POST /links/plan", &notes_admin, link.clone(), 403, not_for_this),
         row("a link to another workspace", "POST /links/notes", &team_admin, link, 403, not_for_this),
+        row("events of another", "GET /documents/plan/events", &read, None, 403, not_for_this),
+        row("webhooks of a workspace", "GET /webhooks", &team_admin, None, 403, not_for_this),
+        row("a webhook of a workspace", "POST /webhooks", &team_admin, hook.clone(), 403, not_for_this),
+        row("a writer adds a webhook", "POST /webhooks", &writer, hook, 403, "role admin"),
+        row("a writer removes a webhook", "DELETE /webhooks/x", &writer, None, 403, "role admin"),
         row("counters for a document", "GET /metrics", &notes_admin, None, 403, not_for_this),
         row("counters for a workspace", "GET /metrics", &team_admin, None, 403, not_for_this),
-        row(
-            "counters for a writer",
-            "GET /metrics",
-            &token(json!({ "everything": true, "role": "write" })),
-            None,
-            403,
-            "role admin",
-        ),
+        row("counters for a writer", "GET /metrics", &writer, None, 403, "role admin"),
     ]
 }
 
@@ -308,6 +308,7 @@ async fn what_nobody_may_do_is_refused_in_words_and_changes_nothing() {
     let mut rows = Vec::new();
     for (what, token, words) in bad_tokens(&revoked) {
         rows.push(row(what, "GET /documents/notes", &token, None, 401, words));
+        rows.push(row(what, "GET /documents/notes/events", &token, None, 401, words));
         rows.push(row(what, "DELETE /documents/notes", &token, None, 401, words));
     }
     rows.extend(too_little());

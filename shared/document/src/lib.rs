@@ -52,12 +52,28 @@ pub use update::{BadUpdate, ClockRange, UpdateFacts, validate};
 pub const READ_ONLY_CLIENT: ClientId = 0;
 
 /// Kind of a document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "lowercase")]
 pub enum Kind {
     /// A text: root `content` (Y.Text), root `meta` (Y.Map).
     Text,
     /// A sheet: root `sheets` (Y.Map).
     Sheet,
+}
+
+/// The properties that a document gets when it is created, and that every replica in a service must know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DocumentOptions {
+    /// Its kind.
+    pub kind: Kind,
+    /// True if deleted content stays in the document, as `Y.snapshot` needs it (Yjs: `gc: false`).
+    pub keep_deleted: bool,
+}
+
+impl From<Kind> for DocumentOptions {
+    fn from(kind: Kind) -> DocumentOptions {
+        DocumentOptions { kind, keep_deleted: false }
+    }
 }
 
 impl Kind {

@@ -16,7 +16,7 @@ use super::update::content::Content;
 use super::update::walk::{Block, BlockKind, Parent};
 
 /// The other roots of a document.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct OtherRoots {
     /// The largest ones, at most [`ROOTS_LISTED_MAX`], the largest first.
     pub roots: Vec<OtherRoot>,
@@ -30,7 +30,7 @@ pub struct OtherRoots {
 }
 
 /// One root type with other data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct OtherRoot {
     /// Its name, cut to [`ROOT_NAME_CHARS_MAX`] characters and without control characters.
     pub name: String,

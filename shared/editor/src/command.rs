@@ -6,6 +6,7 @@ use rustidocs_sheet::search::Query;
 use rustidocs_sheet::{Axis, ChartKind, DataLayout, Style, StyleChange, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use crate::draft::Draft;
 use crate::reference::{CellRef, RangeRef, Scope};
@@ -13,7 +14,7 @@ use crate::table_command::TableOperation;
 use crate::values::CellValue;
 
 /// One request to the editor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct Command {
     /// Id or name of the sheet. Without it, the first sheet is meant.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -24,7 +25,7 @@ pub struct Command {
 }
 
 /// An operation on a sheet.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Operation {
@@ -211,7 +212,7 @@ pub enum Operation {
 }
 
 /// Changes of a chart. Missing fields stay as they are.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct ChartUpdate {
     /// Another kind.

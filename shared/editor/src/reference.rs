@@ -7,11 +7,12 @@ use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, CellRange, EditError, Position, Selection, Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use crate::outcome::Refusal;
 
 /// A row or a column.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a position from 0, or the id of a row or column")]
 pub enum Index {
     /// Its id, or the capital letters of a column.
@@ -21,7 +22,7 @@ pub enum Index {
 }
 
 /// A cell.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a cell, such as \"B7\" or [6, 1]")]
 pub enum CellRef {
     /// Its row and its column.
@@ -31,7 +32,7 @@ pub enum CellRef {
 }
 
 /// A range of cells.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a range, such as \"A1:B7\" or [[0, 0], [6, 1]]")]
 pub enum RangeRef {
     /// Two opposite corners, the active one first.

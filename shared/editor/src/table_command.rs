@@ -8,12 +8,13 @@ use rustidocs_calc::view::filter::read_limit;
 use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, OwnFilter, Sheet};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use crate::outcome::Refusal;
 use crate::reference::{Index, RangeRef};
 
 /// An operation on a table. A range of one cell stands for the table around it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(tag = "what", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TableOperation {
@@ -84,7 +85,7 @@ pub enum TableOperation {
 }
 
 /// A column by which rows are sorted.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct SortBy {
     /// The column.
     pub col: Index,
@@ -94,7 +95,7 @@ pub struct SortBy {
 }
 
 /// A condition of a filter, with its limits as they are typed.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "they are those of `Condition`")]
 pub enum TypedCondition {
@@ -109,7 +110,7 @@ pub enum TypedCondition {
 }
 
 /// A change of the groups of rows or columns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OutlineChange {
     /// Makes a group.
@@ -123,7 +124,7 @@ pub enum OutlineChange {
 }
 
 /// A user's own filter by the ids of its rows and columns, so that it can be kept outside of the editor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct StoredFilter {
     /// Id of its header row.
     pub header: String,

@@ -2,7 +2,7 @@
 
 use rustidocs_calc::Values;
 use rustidocs_document::people::Role;
-use rustidocs_sheet::{Author, Axis, EditError, Position, Selection, Sheet, SheetDocument};
+use rustidocs_sheet::{AuthorId, Axis, EditError, Position, Selection, Sheet, SheetDocument};
 use serde_json::{Value, json};
 
 use crate::user::SelectedCells;
@@ -172,7 +172,7 @@ fn a_formula_means_the_cells_that_its_author_saw() {
     assert_eq!(seen.layout_id(), fixture.document.workbook().layout_id());
 
     fixture.run(json!({"do": "type", "at": "B9", "text": "x"})).unwrap();
-    fixture.document.act_for(Author(2));
+    fixture.document.act_for(AuthorId(2));
     fixture.document.insert_dimension(&home, Axis::Row, 0, 1).unwrap();
     assert_ne!(seen.layout_id(), fixture.document.workbook().layout_id());
     assert_eq!(draft.follow(fixture.document.workbook()), Some(("=SUM(A10,\"A1".into(), vec![8])));

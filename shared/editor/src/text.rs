@@ -10,7 +10,7 @@ use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
 use crate::outcome::Refusal;
 
 /// One request to change a text. A searched text must be there exactly once, unless `all` is true.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TextCommand {
@@ -41,7 +41,7 @@ pub enum TextCommand {
 }
 
 /// A part of a text: `at` and `length`, or `find`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TextPart {
     /// Its position.
     pub at: Option<usize>,

@@ -2,7 +2,7 @@
 
 use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_document::people::Role;
-use rustidocs_sheet::{Author, CellKey, InputContext, OwnFilters, Position, Selection, Sheet, SheetId};
+use rustidocs_sheet::{AuthorId, CellKey, InputContext, OwnFilters, Position, Selection, Sheet, SheetId};
 
 use crate::bounds::Bounds;
 
@@ -10,7 +10,7 @@ use crate::bounds::Bounds;
 #[derive(Debug, Clone)]
 pub struct User {
     /// Owner of an undo stack. Users of one replica must have different ones.
-    pub id: Author,
+    pub id: AuthorId,
     /// The name under which notes are written.
     pub name: String,
     /// Readers can only copy, and filter for themselves.
@@ -42,7 +42,7 @@ impl User {
     /// Makes a user who may edit, and has the process alone.
     pub fn writer(name: &str) -> User {
         User {
-            id: Author::default(),
+            id: AuthorId::default(),
             name: name.to_owned(),
             role: Role::Write,
             context: InputContext::default(),

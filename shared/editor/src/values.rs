@@ -7,13 +7,14 @@ use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument, Sheet
 use serde::{Deserialize, Serialize};
 use shared::limits::CELL_TEXT_BYTES_MAX;
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use crate::outcome::{Notice, Outcome, Refusal};
 use crate::reference::Scope;
 use crate::user::User;
 
 /// The content of a cell, as a value of JSON.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "a value is a text, a number, true, false or null")]
 pub enum CellValue {
     /// `null` empties the cell.

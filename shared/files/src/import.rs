@@ -2,7 +2,6 @@
 
 use rustidocs_sheet::{EditError, Locale, SheetDocument};
 use serde::{Deserialize, Serialize};
-use shared::limits::DOCUMENT_BYTES_MAX;
 use shared::protocol::state_vector::ClientId;
 
 use super::comparison::compare;
@@ -51,20 +50,16 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     if book.sheets.is_empty() {
         return Err(FileError::Damaged("it has no sheet".to_owned()));
     }
-    let mut document = SheetDocument::new(client).map_err(|bad| FileError::Damaged(bad.to_string()))?;
-    let (mut edit, not_taken) = document.import(&book)?;
+    let document = SheetDocument::new(client).map_err(|bad| FileError::Damaged(bad.to_string()))?;
+    let (updates, not_taken) =
+        document.import(&book, |document, edit| compare(&book, document, edit, &mut losses))?;
     losses.add(Lost::Formulas, not_taken.formulas);
     losses.add(Lost::Names, not_taken.names);
     losses.add(Lost::Notes, not_taken.notes);
     losses.add(Lost::Charts, not_taken.charts);
     losses.add(Lost::ConditionalFormats, not_taken.rules);
     losses.add(Lost::InputRules, not_taken.lists);
-    // A small file may repeat a long text in all cells. Nobody could open such a document again.
-    if edit.updates.iter().map(Vec::len).sum::<usize>() > DOCUMENT_BYTES_MAX {
-        return Err(EditError::TooLarge.into());
-    }
-    compare(&book, &mut document, &mut edit, &mut losses);
-    Ok(Imported { updates: edit.updates, losses })
+    Ok(Imported { updates, losses })
 }
 
 /// Finds the format of a file from its content, because names may lie.

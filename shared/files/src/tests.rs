@@ -1,13 +1,15 @@
 //! Documents go through files and come back.
 
-use rustidocs_calc::EvaluatorClient;
+use rustidocs_calc::view::export::to_json;
+use rustidocs_calc::{EvaluatorClient, Values};
+use rustidocs_document::update::entries;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::genesis::{FIRST_SHEET, genesis};
 use rustidocs_sheet::rules::{Rule, Test};
 use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style};
 use rustidocs_sheet::{
     Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
-    SheetDocument, notes,
+    SheetDocument, Workbook, notes,
 };
 use shared::testing::wait;
 
@@ -29,6 +31,12 @@ fn document(file: &[u8]) -> (SheetDocument, Losses) {
     let mut document = SheetDocument::new(6).unwrap();
     let updates: Vec<&[u8]> = updates.iter().map(Vec::as_slice).collect();
     assert!(document.apply(&updates).1.iter().all(Result::is_ok));
+    // The service joins the updates, and reads them without the merge engine.
+    let state = entries::join([&genesis()[..]].into_iter().chain(updates)).unwrap();
+    assert_eq!(SheetDocument::load(7, &state).unwrap().document().revision(), document.document().revision());
+    let [read, merged] =
+        [&Workbook::of_state(&state).unwrap(), document.workbook()].map(|it| to_json(it, &Values::default()));
+    assert_eq!(read, merged);
     (document, losses)
 }
 

@@ -28,7 +28,7 @@ const SAMPLE_BYTES: usize = 64 * 1024;
 const PREVIEW_LINES: usize = 12;
 
 /// How a text file is written.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TextForm {
     /// Name of its encoding, such as `UTF-8` (Encoding Standard).
     pub encoding: String,
@@ -57,7 +57,7 @@ impl TextForm {
 }
 
 /// The first rows of a text file as they would be read.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct Preview {
     /// The form in which the file was read.
     pub form: TextForm,

@@ -254,7 +254,7 @@ impl SheetDocument {
 mod tests {
     use super::*;
     use crate::genesis::FIRST_SHEET;
-    use crate::{Author, CellKey};
+    use crate::{AuthorId, CellKey};
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()
@@ -310,7 +310,7 @@ mod tests {
     #[test]
     fn everybody_undoes_only_their_own_actions() {
         let mut document = SheetDocument::new(7).unwrap();
-        let (ana, ben) = (Author(1), Author(2));
+        let (ana, ben) = (AuthorId(1), AuthorId(2));
         document.act_for(ana);
         does(&mut document, Action::Type(at("A1"), "Ana".into()));
         document.act_for(ben);
@@ -334,11 +334,11 @@ mod tests {
     #[test]
     fn undo_does_not_take_back_what_another_typed_over_it() {
         let mut document = SheetDocument::new(7).unwrap();
-        document.act_for(Author(1));
+        document.act_for(AuthorId(1));
         does(&mut document, Action::Type(at("A1"), "Ana".into()));
-        document.act_for(Author(2));
+        document.act_for(AuthorId(2));
         does(&mut document, Action::Type(at("A1"), "Ben".into()));
-        document.act_for(Author(1));
+        document.act_for(AuthorId(1));
         document.undo().unwrap();
         assert_eq!(typed(&document, "A1"), "Ben");
     }

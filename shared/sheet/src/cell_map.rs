@@ -103,16 +103,14 @@ impl<T> CellMap<T> {
     /// Returns the numbers of rows and columns up to the last shown cell with a value.
     pub(super) fn reach(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
-        // For each row of a block: the number of rows up to it, or 0 if it is not shown.
-        let (mut of, mut up_to) = (None, [0; ROWS as usize]);
         for ((first, col), block) in &self.blocks {
             let Some(col) = cols.position(*col) else { continue };
-            if of.replace(*first) != Some(*first) {
-                up_to = std::array::from_fn(|row| {
-                    rows.position(first + row as DimensionKey).map_or(0, |at| at + 1)
-                });
-            }
-            let row = block.rows().map(|row| up_to[row as usize]).max().unwrap_or(0);
+            let row = match rows.order().position_of_all(*first..first + ROWS) {
+                Some(start) => start + (ROWS - block.filled.leading_zeros()) as usize,
+                None => {
+                    block.rows().filter_map(|row| rows.position(first + row)).max().map_or(0, |at| at + 1)
+                }
+            };
             if row > 0 {
                 (last_row, last_col) = (last_row.max(row), last_col.max(col + 1));
             }

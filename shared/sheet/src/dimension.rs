@@ -17,12 +17,13 @@ use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 use shared::limits::{FROZEN_LINES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use super::order::Order;
 use super::outline::Outline;
 
 /// Rows or columns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 pub enum Axis {
     /// Rows.
     #[serde(rename = "rows")]
@@ -75,6 +76,8 @@ pub struct Dimension {
     own: Option<Arc<[DimensionKey]>>,
     /// All lines in order, including deleted ones.
     placed: Vec<Range<DimensionKey>>,
+    /// Number of entries in the shared array, if each is another line. They are the first lines in `placed`.
+    listed: Option<usize>,
     /// True if the shared array has a line twice, because two people moved it at the same time.
     has_repeated: bool,
     order: Arc<Order>,
@@ -119,6 +122,7 @@ impl Dimension {
             outline: Outline::default(),
             own: None,
             placed: Vec::new(),
+            listed: None,
             has_repeated: false,
             order: Arc::default(),
         };
@@ -344,7 +348,8 @@ impl Dimension {
         // numbers. Other repeated lines come from two people who moved them.
         let mut repeated = 0;
         self.has_repeated = false;
-        for id in ids.flatten() {
+        let mut entries = 0;
+        for id in ids.inspect(|_| entries += 1).flatten() {
             let line = self.intern(id);
             if seen.len() >= self.axis.lines() {
                 continue;
@@ -359,6 +364,7 @@ impl Dimension {
                 }
             }
         }
+        self.listed = Some(entries).filter(|entries| *entries == seen.len());
         let mut numbered: Vec<Range<DimensionKey>> =
             placed.iter().filter(|lines| lines.start < NUMBERS_END).cloned().collect();
         numbered.sort_unstable_by_key(|lines| lines.start);
@@ -371,6 +377,49 @@ impl Dimension {
         }
         self.placed = placed;
         self.update_shown();
+    }
+
+    /// Follows new entries of the shared array, without reading the others again. Returns false if that is not
+    /// enough, because some lines are known already.
+    pub(super) fn insert(&mut self, entry: usize, ids: &[Arc<str>]) -> bool {
+        let Some(listed) =
+            self.listed.filter(|listed| entry <= *listed && listed + ids.len() <= self.axis.lines())
+        else {
+            return false;
+        };
+        let first = NUMBERS_END + self.ids.len() as DimensionKey;
+        let new = first..first + ids.len() as DimensionKey;
+        let mut offset = entry;
+        let found = self
+            .placed
+            .iter()
+            .position(|lines| offset.checked_sub(lines.len()).map(|rest| offset = rest).is_none());
+        let Some(at) = found.filter(|_| ids.iter().map(|id| self.intern(id)).eq(new.clone())) else {
+            return false;
+        };
+        let Range { start, end } = self.placed[at];
+        let middle = start + offset as DimensionKey;
+        match at.checked_sub(1).map(|before| &mut self.placed[before]) {
+            Some(before) if offset == 0 && before.end == first && first != NUMBERS_END => {
+                before.end = new.end
+            }
+            _ => {
+                _ = self.placed.splice(
+                    at..=at,
+                    [start..middle, new, middle..end].into_iter().filter(|it| !it.is_empty()),
+                )
+            }
+        }
+        self.listed = Some(listed + ids.len());
+        self.update_shown();
+        true
+    }
+
+    /// Returns the position of a line in the shared array, if it is there and no line is there twice.
+    pub(super) fn entry(&self, line: DimensionKey) -> Option<usize> {
+        let at = self.placed.iter().position(|lines| lines.contains(&line))?;
+        let before: usize = self.placed[..at].iter().map(ExactSizeIterator::len).sum();
+        Some(before + (line - self.placed[at].start) as usize).filter(|entry| Some(*entry) < self.listed)
     }
 
     /// Updates the positions after a change of attributes.

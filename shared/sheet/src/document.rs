@@ -15,7 +15,7 @@ use super::entry::InputContext;
 use super::genesis::genesis;
 use super::observed::{self, Others, Sink};
 use super::torn::NewOrder;
-use super::undo_stacks::{Author, UndoStacks};
+use super::undo_stacks::{AuthorId, UndoStacks};
 use super::workbook::Workbook;
 use super::{CHOICES, NAMES, NOTES, SHEETS, read};
 
@@ -133,20 +133,20 @@ impl SheetDocument {
 
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
     /// service has one for each person in a browser.
-    pub fn act_for(&mut self, author: Author) {
+    pub fn act_for(&mut self, author: AuthorId) {
         let mut undo_stacks = self.undo_stacks.lock();
         undo_stacks.end_step();
         undo_stacks.author = author;
     }
 
     /// Returns two flags for an author: undo is possible, redo is possible.
-    pub fn undo_state(&self, author: Author) -> (bool, bool) {
+    pub fn undo_state(&self, author: AuthorId) -> (bool, bool) {
         let can = |direction| self.undo_stacks.lock().can(author, direction);
         (can(Direction::Undo), can(Direction::Redo))
     }
 
     /// Forgets the edits that an author could undo.
-    pub fn forget_author(&mut self, author: Author) {
+    pub fn forget_author(&mut self, author: AuthorId) {
         self.undo_stacks.lock().forget(author);
     }
 

@@ -20,12 +20,13 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use shared::limits::FILTER_BYTES_MAX;
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use super::dimension::DimensionKey;
 use super::workbook::{Sheet, SheetId, Workbook};
 
 /// Condition that the cells of a column meet.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Condition {
     /// Its value is one of these.

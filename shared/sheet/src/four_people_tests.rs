@@ -17,7 +17,7 @@ use super::action::{DimensionRange, FontStyle};
 use super::rules::{Operand, Rule, Test};
 use super::search::{Query, Replacement};
 use super::style::{Align, Border, BorderLine};
-use super::tests::{at, range, seen, warnings};
+use super::tests::{at, range, seen, seen_in, warnings};
 use super::*;
 use crate::formula::stored::{Piece, pieces};
 
@@ -337,7 +337,7 @@ struct Replica {
 impl Replica {
     /// A person acts. Returns the updates for the others.
     fn act(&mut self, person: usize, sheet: Index, act: &Act) -> Vec<Vec<u8>> {
-        self.document.act_for(Author(person as u64));
+        self.document.act_for(AuthorId(person as u64));
         let before = contents(&self.document);
         let edit = match perform(&mut self.document, sheet, act) {
             Ok(edit) => edit,
@@ -440,6 +440,8 @@ fn people_work(steps: Vec<Step>) {
         assert_same(&seen(&replica.document), &first, "all updates");
         let again = SheetDocument::load(99, &replica.document.document().snapshot().unwrap()).unwrap();
         assert_same(&seen(&again), &first, "the document was read anew");
+        let unmerged = Workbook::of_state(&replica.document.document().snapshot().unwrap()).unwrap();
+        assert_same(&seen_in(&unmerged), &first, "it was read without the merge engine");
     }
 }
 

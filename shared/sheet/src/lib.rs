@@ -126,7 +126,7 @@ pub use range::{CellRange, Position};
 pub use rustidocs_document::roots::{CHOICES, NAMES, NOTES, SHEETS};
 pub use selection::Selection;
 pub use style::Style;
-pub use undo_stacks::Author;
+pub use undo_stacks::AuthorId;
 pub use workbook::{Sheet, SheetId, Workbook};
 
 /// Keys of a sheet.

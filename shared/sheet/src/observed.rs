@@ -29,8 +29,8 @@ pub(super) struct Touched {
 struct TouchedSheet {
     /// True if the whole sheet must be read again.
     whole: bool,
-    rows: bool,
-    cols: bool,
+    rows: OrderChange,
+    cols: OrderChange,
     row_attributes: BTreeSet<Arc<str>>,
     col_attributes: BTreeSet<Arc<str>>,
     /// Keys of cells, and of styles. Some may be there twice.
@@ -38,6 +38,17 @@ struct TouchedSheet {
     styles: Vec<Arc<str>>,
     merges: bool,
     charts: bool,
+}
+
+/// A change of the shared array of an axis.
+#[derive(Debug, Default, PartialEq)]
+enum OrderChange {
+    #[default]
+    None,
+    /// These ids were inserted before this entry. That is what appending a row does, and it must not take
+    /// time in proportion to the sheet.
+    Inserted(usize, Vec<Arc<str>>),
+    Other,
 }
 
 pub(super) type Sink = Arc<Mutex<Touched>>;
@@ -89,14 +100,8 @@ impl Touched {
             [PathSegment::Key(id), PathSegment::Key(part)] => {
                 let sheet = self.by_sheet.entry(id.clone()).or_default();
                 match &**part {
-                    key::ROWS => {
-                        sheet.rows = true;
-                        self.placed.push((id.clone(), Axis::Row, added(txn, event)));
-                    }
-                    key::COLS => {
-                        sheet.cols = true;
-                        self.placed.push((id.clone(), Axis::Col, added(txn, event)));
-                    }
+                    key::ROWS => self.placed.push((id.clone(), Axis::Row, sheet.rows.note(txn, event))),
+                    key::COLS => self.placed.push((id.clone(), Axis::Col, sheet.cols.note(txn, event))),
                     key::ROW_ATTRIBUTES => sheet.row_attributes.extend(keys()),
                     key::COL_ATTRIBUTES => sheet.col_attributes.extend(keys()),
                     key::CELLS => sheet.cells.extend(keys()),
@@ -150,16 +155,23 @@ impl Touched {
     }
 }
 
-/// Returns the ids that were added to a shared array of lines.
-fn added(txn: &TransactionMut<'_>, event: &Event) -> Vec<Arc<str>> {
-    let Event::Array(event) = event else { return Vec::new() };
-    let values = event.delta(txn).iter().flat_map(|change| match change {
-        yrs::types::Change::Added(values) => &values[..],
-        _ => &[],
-    });
-    values
-        .filter_map(|value| if let Out::Any(Any::String(id)) = value { Some(id.clone()) } else { None })
-        .collect()
+impl OrderChange {
+    /// Records a change. Returns the ids that were added.
+    fn note(&mut self, txn: &TransactionMut<'_>, event: &Event) -> Vec<Arc<str>> {
+        use yrs::types::Change::{Added, Retain};
+        let delta = if let Event::Array(event) = event { event.delta(txn) } else { &[] };
+        let values =
+            delta.iter().flat_map(|change| if let Added(values) = change { &values[..] } else { &[] });
+        let id = |value: &Out| if let Out::Any(Any::String(id)) = value { Some(id.clone()) } else { None };
+        let ids: Vec<Arc<str>> = values.filter_map(id).collect();
+        *self = match (&*self, delta) {
+            (OrderChange::None, [Retain(entry), Added(values)]) if values.len() == ids.len() => {
+                OrderChange::Inserted(*entry as usize, ids.clone())
+            }
+            _ => OrderChange::Other,
+        };
+        ids
+    }
 }
 
 impl TouchedSheet {
@@ -171,11 +183,17 @@ impl TouchedSheet {
         id: &SheetId,
         changes: &mut Vec<Change>,
     ) {
-        let lines =
-            self.rows || self.cols || !self.row_attributes.is_empty() || !self.col_attributes.is_empty();
         let axes = [(Axis::Row, self.rows, self.row_attributes), (Axis::Col, self.cols, self.col_attributes)];
+        let lines =
+            axes.iter().any(|(_, order, attributes)| *order != OrderChange::None || !attributes.is_empty());
         for (axis, order, attributes) in axes {
-            if order {
+            let dimension = if axis == Axis::Row { &mut sheet.rows } else { &mut sheet.cols };
+            let is_followed = match order {
+                OrderChange::None => true,
+                OrderChange::Inserted(entry, ids) => dimension.insert(entry, &ids),
+                OrderChange::Other => false,
+            };
+            if !is_followed {
                 read::read_lines(txn, map, sheet, axis);
             } else if !attributes.is_empty() {
                 let keys: Vec<Arc<str>> = attributes.into_iter().collect();

@@ -96,6 +96,14 @@ impl Order {
         (!run.deleted && position < self.len()).then_some(position)
     }
 
+    /// Returns the position of the first of these lines, if all are shown and follow each other.
+    pub(super) fn position_of_all(&self, lines: Range<DimensionKey>) -> Option<usize> {
+        let (run, within) = self.run_position(lines.start)?;
+        let run = &self.runs[run];
+        let first = (run.before + within) as usize;
+        (!run.deleted && lines.end <= run.lines.end && first + lines.len() <= self.len()).then_some(first)
+    }
+
     /// Returns the first and last position of a range between two lines, in any order, or `None` if none of
     /// its lines is shown.
     pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {

@@ -1,10 +1,13 @@
 //! Reads the workbook from the merge engine. Peers may have written anything, so values of unexpected form
 //! are ignored.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use rustidocs_document::guard::{Broken, Document};
+use rustidocs_document::update::entries::{self, Entry as MapEntry};
 use rustidocs_document::update::walk::Id;
+use rustidocs_document::{BadUpdate, Kind, READ_ONLY_CLIENT};
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_NAME_CHARS_MAX, SHEETS_MAX,
 };
@@ -20,6 +23,9 @@ use super::{key, notes, validation};
 
 /// Placeholder for all rows or all columns in the key of a style.
 pub(super) const ALL: &str = "*";
+
+/// The maps of a sheet that have an entry for each cell.
+const CELL_MAPS: [&str; 2] = [key::CELLS, key::STYLES];
 
 impl Workbook {
     /// Reads the workbook of a whole document.
@@ -45,6 +51,43 @@ impl Workbook {
             workbook
         })
     }
+
+    /// Reads the workbook of a whole document that is given as one update. It is several times faster than
+    /// loading the document, because most cells never reach the merge engine.
+    ///
+    /// # Errors
+    ///
+    /// The bytes are no valid document.
+    pub fn of_state(state: &[u8]) -> Result<Workbook, BadUpdate> {
+        let (rest, entries) = entries::split(state, &CELL_MAPS)?;
+        let document = Document::load(Kind::Sheet, READ_ONLY_CLIENT, &rest)?;
+        let mut workbook = Workbook::read(&document).map_err(|_| BadUpdate::Engine)?;
+        let maps = document.read(|txn| {
+            let (sheets, mut maps) = (txn.get_map(super::SHEETS), HashMap::new());
+            for (at, sheet) in workbook.sheets().iter().enumerate() {
+                let id = |part| id_of(&part_of(txn, sheets.as_ref()?, sheet.id(), part)?);
+                maps.extend(CELL_MAPS.into_iter().filter_map(|part| Some((id(part)?, (at, part)))));
+            }
+            maps
+        });
+        let maps = maps.map_err(|_| BadUpdate::Engine)?;
+        for MapEntry { map, key, value } in entries {
+            if let Some((at, part)) = maps.get(&map) {
+                take_entry(&mut workbook.sheets_mut()[*at], part, key, value);
+            }
+        }
+        for sheet in workbook.sheets_mut() {
+            sheet.place_merges();
+            sheet.place_rules();
+        }
+        Ok(workbook)
+    }
+}
+
+/// Takes an entry of one of the [`CELL_MAPS`].
+pub(super) fn take_entry(sheet: &mut Sheet, part: &str, key: &str, value: Any) {
+    let take = if part == key::CELLS { take_cell } else { take_style };
+    take(sheet, key, Some(Out::Any(value)));
 }
 
 /// Updates the list of sheets. Existing sheets keep the numbers of their lines. New sheets and those in

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use shared::limits::{RULE_BYTES_MAX, SHEET_REPEATED_CELLS_MAX};
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use super::cell_map::CellKey;
 use super::entry::{InputContext, Typed};
@@ -35,7 +36,7 @@ pub struct Rule {
 }
 
 /// A condition for the value of a cell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Test {
     /// A number above another one.

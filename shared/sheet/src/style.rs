@@ -4,9 +4,10 @@
 use serde::{Deserialize, Serialize};
 use shared::limits::STYLE_BYTES_MAX;
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 /// Style of a cell. Missing fields have their default.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Style {
     /// Bold.
@@ -51,7 +52,7 @@ pub struct Style {
 }
 
 /// Horizontal position of the text in a cell.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Align {
     /// At the left, as texts are without a style.
@@ -64,7 +65,7 @@ pub enum Align {
 }
 
 /// Vertical position of the text in a cell.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum VerticalAlign {
     /// At the top.
@@ -77,7 +78,7 @@ pub enum VerticalAlign {
 }
 
 /// Lines at the four sides of a cell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Borders {
     /// Above the cell.
@@ -95,7 +96,7 @@ pub struct Borders {
 }
 
 /// A line at a side of a cell.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Border {
     /// Kind of the line.
@@ -107,7 +108,7 @@ pub struct Border {
 }
 
 /// Kind of a line. The names are those of the formats of office programs.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BorderLine {
     /// 1 pixel.

@@ -41,7 +41,10 @@ pub(super) fn typed(document: &SheetDocument, range: CellRange) -> Vec<String> {
 
 /// Returns everything that a person sees, with formulas as they are shown.
 pub(super) fn seen(document: &SheetDocument) -> Vec<String> {
-    let workbook = document.workbook();
+    seen_in(document.workbook())
+}
+
+pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
     let mut seen = Vec::new();
     for sheet in workbook.sheets() {
         seen.push(format!("sheet {} {}", sheet.id(), sheet.name()));

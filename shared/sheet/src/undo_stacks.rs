@@ -22,7 +22,7 @@ use super::{SHEETS, key};
 
 /// A person who edits through a replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Author(pub u64);
+pub struct AuthorId(pub u64);
 
 /// A shared map: the name of a root, and the keys that lead from there to the map.
 pub(super) type Path = Vec<Arc<str>>;
@@ -33,12 +33,12 @@ type Version = u32;
 /// The steps of all authors. One of them makes the edits now.
 #[derive(Default)]
 pub(super) struct UndoStacks {
-    pub(super) author: Author,
+    pub(super) author: AuthorId,
     /// True while local edits belong to no step.
     pub(super) is_paused: bool,
     /// True while several edits make one step.
     pub(super) is_joining: bool,
-    stacks: BTreeMap<(Author, Direction), Stack>,
+    stacks: BTreeMap<(AuthorId, Direction), Stack>,
     /// Versions of the entries that were last written through this replica.
     versions: BTreeMap<Path, HashMap<Arc<str>, Version, RandomState>>,
     /// The step that is being made.
@@ -112,7 +112,7 @@ impl UndoStacks {
     }
 
     /// Returns true if an author has a step in this direction.
-    pub(super) fn can(&self, author: Author, direction: Direction) -> bool {
+    pub(super) fn can(&self, author: AuthorId, direction: Direction) -> bool {
         if author == self.author && !self.open.is_empty() {
             return direction == Direction::Undo;
         }
@@ -120,7 +120,7 @@ impl UndoStacks {
     }
 
     /// Forgets the steps of an author.
-    pub(super) fn forget(&mut self, author: Author) {
+    pub(super) fn forget(&mut self, author: AuthorId) {
         self.end_step();
         self.stacks.retain(|(other, _), _| *other != author);
         if self.stacks.is_empty() {

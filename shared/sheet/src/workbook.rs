@@ -376,6 +376,26 @@ impl Sheet {
         Some(CellRange { first_row, first_col, last_row, last_col })
     }
 
+    /// Returns the positions whose content or style may be another than in an earlier copy of this sheet, in
+    /// no particular order. Some may be there twice.
+    pub fn differences(&self, before: &Sheet) -> Vec<Position> {
+        let is_alike = self.cols.order() == before.cols.order()
+            && (&self.row_styles, &self.col_styles, &self.whole_style)
+                == (&before.row_styles, &before.col_styles, &before.whole_style);
+        let moved = self.rows.order().difference(before.rows.order()).map(|(first, _)| first);
+        let changed =
+            [self.cells.differences(&before.cells), self.styles.differences(&before.styles)].concat();
+        let mut found = Vec::new();
+        for sheet in [self, before] {
+            found.extend(changed.iter().filter_map(|key| sheet.position(*key)));
+            if let Some(first) = if is_alike { moved } else { Some(0) } {
+                let all = sheet.cells.keys().filter_map(|key| sheet.position(key));
+                found.extend(all.filter(|(row, _)| *row >= first));
+            }
+        }
+        found.into_iter().map(|(row, col)| Position { row, col }).collect()
+    }
+
     /// Returns the numbers of rows and columns up to the last shown cell with content.
     pub fn used(&self) -> (usize, usize) {
         self.cells.reach(&self.rows, &self.cols)

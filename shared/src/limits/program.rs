@@ -27,3 +27,24 @@ pub const IDEMPOTENCY_KEYS_MAX: usize = 10_000;
 
 /// Time for which a document remembers its keys after the last one, seconds.
 pub const IDEMPOTENCY_KEPT_SECONDS: u64 = 24 * 3_600;
+
+/// Most documents whose events programs follow. Each has a replica.
+pub const FEEDS_MAX: usize = 2_048;
+
+/// Most programs that follow one document.
+pub const FEED_FOLLOWERS_MAX: usize = 2_000;
+
+/// Most bytes of the last events of a document, for programs that resume.
+pub const FEED_KEPT_BYTES_MAX: usize = 1024 * 1024;
+
+/// Most webhooks of a cluster.
+pub const WEBHOOKS_MAX: usize = 16;
+
+/// Longest address of a webhook, bytes.
+pub const WEBHOOK_URL_BYTES_MAX: usize = 2_048;
+
+/// Most messages that wait for one webhook. Those whose next attempt is furthest away make room.
+pub const WEBHOOK_WAITING_MAX: usize = 100_000;
+
+/// Most requests that one service sends to one webhook at the same time.
+pub const WEBHOOK_REQUESTS_MAX: usize = 8;

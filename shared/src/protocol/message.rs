@@ -3,7 +3,7 @@
 
 use super::lib0::{BadEncoding, Reader, write_byte_string, write_number};
 use super::state_vector::StateVector;
-use crate::limits::MESSAGE_BYTES_MAX;
+use crate::limits::{AUTHOR_BYTES_MAX, MESSAGE_BYTES_MAX};
 
 const SYNC: u64 = 0;
 const AWARENESS: u64 = 1;
@@ -78,13 +78,14 @@ pub enum BadMessage {
 }
 
 impl<'a> Message<'a> {
-    /// Decodes one message from a document's channel. It must fill the whole slice.
+    /// Decodes one message from a document's channel. Only its [author](split_author) may follow it.
     ///
     /// # Errors
     ///
     /// [`BadMessage::TooLong`] if it has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
     /// [`Self::decode_long`].
     pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, BadMessage> {
+        let (frame, _) = split_author(frame);
         if frame.len() > MESSAGE_BYTES_MAX {
             return Err(BadMessage::TooLong);
         }
@@ -185,6 +186,31 @@ impl<'a> Message<'a> {
     }
 }
 
+/// Encodes an edit for the channel of its document: a [`Message::Update`], and then its author as an object
+/// of JSON. Readers of y-protocols stop at the end of the message. `author` is empty if it is not known.
+pub fn with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(update.len() + author.len() + 12);
+    Message::Update(update).encode_into(&mut out);
+    out.extend_from_slice(author);
+    out
+}
+
+/// Splits the bytes of [`with_author`] into message and author. Other bytes have an empty author.
+pub fn split_author(payload: &[u8]) -> (&[u8], &[u8]) {
+    let mut reader = Reader::new(payload);
+    let is_edit =
+        reader.number() == Ok(SYNC) && reader.number() == Ok(UPDATE) && reader.byte_string().is_ok();
+    match payload.split_at(reader.position()) {
+        (message, author) if is_edit && is_author(author) => (message, author),
+        _ => (payload, &[]),
+    }
+}
+
+/// Returns true if bytes may stand for an author behind an edit.
+pub fn is_author(bytes: &[u8]) -> bool {
+    bytes.len() <= AUTHOR_BYTES_MAX && bytes.starts_with(b"{")
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -211,6 +237,19 @@ mod tests {
         assert_eq!(Message::decode(&[0, 2, 5, 1]), Err(BadMessage::Encoding(BadEncoding::End)));
         assert_eq!(Message::decode(&[3, 0, 0]), Err(BadMessage::Trailing(2)));
         assert_eq!(Message::decode(&vec![0; MESSAGE_BYTES_MAX + 1]), Err(BadMessage::TooLong));
+    }
+
+    #[test]
+    fn an_author_follows_an_edit_only_on_the_channel() {
+        let payload = with_author(&[0, 0], br#"{"name":"Ana"}"#);
+        assert_eq!(split_author(&payload), (&[0, 2, 2, 0, 0][..], &br#"{"name":"Ana"}"#[..]));
+        assert_eq!(Message::decode(&payload), Ok(Message::Update(&[0, 0])));
+        assert_eq!(
+            Message::decode_long(&payload),
+            Err(BadMessage::Trailing(14)),
+            "no client names an author"
+        );
+        assert_eq!(Message::decode(&[1, 1, 0, b'{', b'}']), Err(BadMessage::Trailing(2)));
     }
 
     proptest! {

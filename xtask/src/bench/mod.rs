@@ -8,6 +8,7 @@
 //! - [`node`]: our node and redis-server: throughput, CPU time for an operation, memory for a key.
 //! - [`encryption`]: the cost of TLS for a node.
 //! - [`service`]: our document service and Hocuspocus.
+//! - [`sheets`]: the cost of a large sheet, and of many sheets, for the service.
 //! - [`documents`]: the time of a keystroke, and the number of edits that the service applies in a second.
 //! - [`window`]: the frames of a sheet, and opening a long document.
 //! - [`failover`]: the failover after a primary was killed, and the cost of QUORUM.
@@ -26,7 +27,10 @@ mod publish;
 mod report;
 mod server;
 mod service;
+mod sheets;
 mod window;
+
+pub(crate) use server::free_port;
 
 use crate::Outcome;
 use crate::child::{cargo_command, finish};
@@ -34,8 +38,18 @@ use crate::repository::root;
 use crate::setup;
 
 /// All parts, in the order in which they run.
-const PARTS: [&str; 9] =
-    ["node", "encryption", "documents", "service", "window", "failover", "losses", "moving", "publish"];
+const PARTS: [&str; 10] = [
+    "node",
+    "encryption",
+    "documents",
+    "service",
+    "sheets",
+    "window",
+    "failover",
+    "losses",
+    "moving",
+    "publish",
+];
 
 /// Number of rounds of the parts that compare programs in turn.
 const ROUNDS: usize = 5;
@@ -61,6 +75,8 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         build.arg("--examples");
     } else if parts.iter().all(|part| ["node", "encryption"].contains(part)) {
         build.args(["-p", "cluster"]);
+    } else if parts == ["sheets"] {
+        build.args(["-p", "cluster", "-p", "doc-service"]);
     } else {
         build.args(["--example", "load", "-p", "cluster", "-p", "doc-service"]);
     }
@@ -72,6 +88,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
             "encryption" => encryption::measure(rounds)?,
             "documents" => documents::measure()?,
             "service" => service::measure(rounds)?,
+            "sheets" => sheets::measure()?,
             "failover" => failover::measure()?,
             "losses" => losses::measure()?,
             "moving" => moving::measure()?,

@@ -22,8 +22,9 @@ turn on one machine, with release builds.
 - All figures are medians, unless the text says otherwise.
 
 `cargo xtask bench` measures everything again and writes this page. With the names of parts it
-writes only their tables: `node`, `encryption`, `documents`, `service`, `window`, `failover`,
-`losses`, `moving`, `publish`. With `--short` there is one round, and the page stays as it is.
+writes only their tables: `node`, `encryption`, `documents`, `service`, `sheets`, `window`,
+`failover`, `losses`, `moving`, `publish`. With `--short` there is one round, and the page stays as
+it is.
 ";
 
 /// The goal for a figure.

@@ -28,7 +28,20 @@ const NODE_FLOORS: Floors = &[
 ];
 
 const SERVICE_FLOORS: Floors = &[
-    &["announce", "auth", "beat", "catalog", "config", "health", "local_node", "log", "metrics", "outbox"],
+    &[
+        "announce",
+        "auth",
+        "beat",
+        "catalog",
+        "config",
+        "fetch",
+        "health",
+        "local_node",
+        "log",
+        "metrics",
+        "outbox",
+        "webhooks",
+    ],
     &["export", "memory"],
     &["save"],
     &["room"],

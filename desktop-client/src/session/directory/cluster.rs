@@ -6,7 +6,7 @@ use rustidocs_document::people::Role;
 use shared::client::{Client, ClientError, Command};
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
 use shared::rt::rng::random_u64;
-use shared::rt::time::{Duration, timeout};
+use shared::rt::time::{Duration, now_ms, timeout};
 use tokio::sync::OnceCell;
 
 use super::{DirectoryError, Entry, Listing};
@@ -51,7 +51,8 @@ impl ClusterDirectory {
         };
         self.within(async {
             let catalog = self.catalog().await?;
-            if catalog.create(&id, kind, title, DEFAULT_WORKSPACE).await?.is_some() {
+            let meta = Meta { kind, title: title.to_owned(), ..Meta::of_unknown(&id, now_ms()) };
+            if catalog.create(&meta, Vec::new()).await? {
                 return Ok((id.clone(), kind));
             }
             let there = catalog.find(&id).await?;

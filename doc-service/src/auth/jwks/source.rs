@@ -1,24 +1,20 @@
 //! The file or the address of a JWKS, and how it is read.
 
-use std::error::Error;
 use std::io::Read;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Empty, LengthLimitError, Limited};
-use hyper::client::conn::http1;
-use hyper::header::{ACCEPT, HOST, USER_AGENT};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode};
-use hyper_util::rt::TokioIo;
 use shared::client::Encryption;
 use shared::limits::JWKS_BYTES_MAX;
-use shared::rt::net::TcpStream;
 use shared::rt::{fs, task};
-use url::{Position, Url};
+use url::Url;
 
-type Failure = Box<dyn Error + Send + Sync>;
+use crate::fetch::{Failure, Fetched, fetch, host};
 
 /// The value of `--jwks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +49,7 @@ impl JwksSource {
     pub(super) async fn read(&self, encryption: &Encryption) -> Result<Bytes, String> {
         let read = match self {
             JwksSource::File(path) => read_file(path).await,
-            JwksSource::Url(url) => fetch(url, encryption).await,
+            JwksSource::Url(url) => download(url, encryption).await,
         };
         read.map_err(|error| error.to_string())
     }
@@ -69,21 +65,9 @@ async fn read_file(path: &Path) -> Result<Bytes, Failure> {
     task::spawn_blocking(read).await?
 }
 
-/// Sends one request. It follows no redirect, which could lead to an address without encryption.
-async fn fetch(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> {
-    let tls = if url.scheme() == "https" { Some(encryption.load().await?) } else { None };
-    let port = url.port_or_known_default().ok_or("the address has no port")?;
-    let stream = TcpStream::connect_with(host(url), port, tls.as_ref()).await?;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    let request = Request::get(&url[Position::BeforePath..Position::AfterQuery])
-        .header(HOST, &url[Position::BeforeHost..Position::AfterPort])
-        .header(ACCEPT, "application/json")
-        .header(USER_AGENT, "rustidocs-server")
-        .body(Empty::<Bytes>::new())?;
-    // The connection ends with this function, also at the deadline.
-    let mut driver = task::JoinSet::new();
-    driver.spawn(connection);
-    let response = sender.send_request(request).await?;
+async fn download(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> {
+    let head = Request::builder().header(ACCEPT, "application/json");
+    let Fetched { response, connection: _open } = fetch(url, head, Bytes::new(), encryption).await?;
     if response.status() != StatusCode::OK {
         return Err(format!("the answer is {}", response.status()).into());
     }
@@ -92,11 +76,6 @@ async fn fetch(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> {
         Err(error) if error.is::<LengthLimitError>() => Err(too_long()),
         Err(error) => Err(error),
     }
-}
-
-/// Returns the host, without the brackets of an IPv6 address.
-fn host(url: &Url) -> &str {
-    url.host_str().unwrap_or_default().trim_matches(['[', ']'])
 }
 
 fn too_long() -> Failure {

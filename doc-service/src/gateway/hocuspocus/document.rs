@@ -23,7 +23,7 @@ use crate::gateway::connection::{Connection, Output};
 use crate::gateway::incoming::Incoming;
 use crate::gateway::rate::Rate;
 use crate::gateway::socket::{self, Stop, access, carry_out, in_pieces, tell_changes};
-use crate::outbox::{CloseReason, Frame, Outbox, Waiting};
+use crate::outbox::{CloseReason, Extras, Frame, Outbox, Waiting};
 use crate::room::request::{NOTHING, Stateless};
 use crate::room::{Edit, Question, Request};
 use crate::service::Service;
@@ -118,8 +118,9 @@ impl Document {
                     self.checking = None;
                 }
                 let (authorization, permit) = entered?;
-                let outbox = Outbox::with_stateless(received);
+                let outbox = Outbox::with(Extras::Stateless, received);
                 let member = service.directory.join(authorization.document(), outbox.clone(), true).await?;
+                member.request(Request::Author(authorization.claims().author().into())).await;
                 Ok((authorization, permit, member, outbox))
             });
             let joined: Result<Joined, CloseReason> = loop {

@@ -17,8 +17,8 @@ use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use shared::limits::{
-    DOCUMENT_ID_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STATELESS_BURST_MAX, STATELESS_PER_SECOND_MAX,
-    STRANGER_DOCUMENTS_MAX,
+    DOCUMENT_ID_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, PIECE_BYTES, SOCKET_DOCUMENTS_MAX, STATELESS_BURST_MAX,
+    STATELESS_PER_SECOND_MAX, STRANGER_DOCUMENTS_MAX,
 };
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::rt::time::{Instant, sleep};
@@ -132,7 +132,7 @@ impl Client {
                     continue;
                 }
                 Ok(Message::Close(_)) => return None,
-                Err(error) => return broken(error),
+                Err(error) => return broken(error, LONG_MESSAGE_BYTES_MAX),
             }
             self.incoming.handled();
             if let Some(time) = rate.take(Instant::now()) {

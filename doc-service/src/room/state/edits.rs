@@ -7,7 +7,7 @@ use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
 use shared::rt::time::Instant;
 
-use super::{Effects, Room, encoded};
+use super::{Effects, Publication, Room, encoded};
 use crate::outbox::CloseReason;
 use crate::room::echo;
 use crate::room::participants::{Gap, ParticipantId};
@@ -140,7 +140,9 @@ impl Room {
         if let Some(author) = self.participants.of(from).filter(|author| author.wants_saved) {
             self.in_flight.await_saved(from, saves, author.taken_edits(), now);
         }
-        out.publish.push(update);
+        let author =
+            self.participants.of(from).filter(|_| update != NOTHING).map(|it| it.authorship.encoded());
+        out.publish.push(Publication { update, author: author.unwrap_or_default() });
     }
 
     fn refuse(&mut self, from: ParticipantId, bad: &BadUpdate, out: &mut Effects) {

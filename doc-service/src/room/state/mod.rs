@@ -22,11 +22,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
+use shared::client::document::LogEntry;
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
+use shared::protocol::message::{split_author, with_author};
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
 use shared::rt::time::{Duration, Instant};
 
+use super::authorship::Authorship;
 use super::in_flight::{InFlightEdits, PublicationNumber};
 use super::participants::{Claim, ParticipantId, Participants};
 use super::presence::{Announced, Presence};
@@ -47,7 +50,7 @@ const SLOW_TICK: Duration = Duration::from_secs(5);
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effects {
     /// Updates to publish in the log and on the channel.
-    pub publish: Vec<Bytes>,
+    pub publish: Vec<Publication>,
     /// Awareness updates to publish on the channel only.
     pub presence: Vec<Bytes>,
     /// Stateless messages to publish on the channel only.
@@ -56,6 +59,15 @@ pub struct Effects {
     pub read_log: bool,
     /// True if the document is broken, so that it must be loaded again.
     pub broken: bool,
+}
+
+/// An edit to publish.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Publication {
+    /// The update.
+    pub update: Bytes,
+    /// Its author as JSON, or nothing.
+    pub author: Bytes,
 }
 
 /// One open document with its clients.
@@ -185,6 +197,11 @@ impl Room {
             Request::Resync => self.participants.send(from, &[self.step_1()]),
             Request::Stateless(stateless) => out.stateless.push(stateless),
             Request::SpeakForMany => self.presence.allow_many(from),
+            Request::Author(author) => {
+                if let Some(participant) = self.participants.of(from) {
+                    participant.authorship = Authorship::new(*author);
+                }
+            }
             Request::Presence(update) => self.announce(from, update, now, out),
         }
     }
@@ -219,7 +236,7 @@ impl Room {
             match Message::decode(payload) {
                 Ok(Message::Update(update)) => match self.received_update(payload, update, now, out) {
                     Relay::Unchanged => relay.push(payload.clone()),
-                    Relay::Instead(instead) => relay.push(encoded(&Message::Update(&instead))),
+                    Relay::Instead(other) => relay.push(with_author(&other, split_author(payload).1).into()),
                     Relay::Nothing => {}
                 },
                 Ok(Message::SyncStep2(update)) => match self.received_update(payload, update, now, out) {
@@ -255,18 +272,18 @@ impl Room {
 
     /// Applies entries of the log, in order. New ones were missed on the channel. The room's own edits may
     /// have been missed there too.
-    pub fn read(&mut self, updates: &[Bytes], now: Instant, out: &mut Effects) {
+    pub fn read(&mut self, entries: &[LogEntry], now: Instant, out: &mut Effects) {
         let mut relay = Vec::new();
-        for update in updates {
+        for LogEntry { update, author, .. } in entries {
             self.unlogged.found(update);
             if self.in_flight.seen(update, now).is_some() {
                 // The edit will not come back any more. If it does, it is old.
-                relay.push(encoded(&Message::Update(update)));
+                relay.push(with_author(update, author).into());
                 continue;
             }
             match self.document.apply_for_news(update) {
                 Ok((_, Some(news))) => {
-                    relay.push(encoded(&Message::Update(&news)));
+                    relay.push(with_author(&news, author).into());
                     self.took(&news);
                 }
                 Ok((_, None)) => {}
@@ -410,6 +427,11 @@ impl Room {
             return;
         }
         let Announced { publish, answer, check_alive } = self.presence.announce(from, &update);
+        if let Some((own, participant)) = publish.as_ref().zip(self.participants.of(from))
+            && !self.presence.speaks_for_many(from)
+        {
+            participant.authorship.announce(own);
+        }
         out.presence.extend(publish);
         if let Some(answer) = answer {
             self.participants.send(from, &[encoded(&Message::Awareness(&answer))]);

@@ -41,6 +41,17 @@ async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason> {
     }
 }
 
+fn log(updates: &[Bytes]) -> Vec<LogEntry> {
+    updates
+        .iter()
+        .map(|update| LogEntry::new(shared::client::document::LogId::START, update.clone()))
+        .collect()
+}
+
+fn unsigned(update: &Bytes) -> Publication {
+    Publication { update: update.clone(), author: Bytes::new() }
+}
+
 fn typed(doc: &Doc, letters: &str) -> Edit {
     let mut transaction = doc.transact_mut();
     let content = transaction.get_or_insert_text("content");
@@ -65,7 +76,7 @@ async fn an_edit_is_applied_and_published_at_once_and_relayed_when_it_comes_back
     let edit = typed(&Doc::with_client_id(1), "hello");
     let mut out = Effects::default();
     room.request(author, Request::Edit(edit.clone()), now, &mut out);
-    assert_eq!(out, Effects { publish: vec![edit.update.clone()], ..Effects::default() });
+    assert_eq!(out, Effects { publish: vec![unsigned(&edit.update)], ..Effects::default() });
     assert_eq!(text::plain(room.document()).unwrap(), "hello");
     assert!(room.take_changed() && !room.take_changed());
     let heard = on_channel(&edit.update);
@@ -90,12 +101,12 @@ async fn what_was_offline_is_published_without_what_everybody_knows() {
     let mut out = Effects::default();
     room.request(author, Request::Offline(everything.clone()), now, &mut out);
     assert_eq!(out.publish.len(), 1);
-    assert!(out.publish[0].len() < everything.update.len(), "only what is news");
+    assert!(out.publish[0].update.len() < everything.update.len(), "only what is news");
     let mut again = Effects::default();
     room.request(author, Request::Offline(everything), now, &mut again);
     assert_eq!(
         again.publish,
-        [Bytes::from_static(NOTHING)],
+        [unsigned(&Bytes::from_static(NOTHING))],
         "nothing new, but its author wants to hear that it is saved"
     );
 }
@@ -223,7 +234,7 @@ async fn what_was_missed_on_the_channel_is_relayed_when_it_is_read_and_only_once
     room.received(&[on_channel(&heard.update)], now, &mut Effects::default());
     messages(&outbox).await.unwrap();
     for _ in 0..2 {
-        room.read(&[heard.update.clone(), missed.update.clone()], now, &mut Effects::default());
+        room.read(&log(&[heard.update.clone(), missed.update.clone()]), now, &mut Effects::default());
     }
     assert_eq!(messages(&outbox).await.unwrap(), [on_channel(&missed.update)]);
 }
@@ -240,7 +251,7 @@ async fn an_own_edit_that_the_channel_lost_is_relayed_when_the_log_is_read_or_af
     for edit in [&first, &second] {
         room.request(author, Request::Edit(edit.clone()), now, &mut Effects::default());
     }
-    room.read(std::slice::from_ref(&first.update), now, &mut Effects::default());
+    room.read(&log(std::slice::from_ref(&first.update)), now, &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [on_channel(&first.update)]);
     room.tick(now + Duration::from_secs(29), &mut Effects::default());
     room.tick(now + Duration::from_secs(30), &mut Effects::default());
@@ -318,11 +329,11 @@ async fn only_a_heard_edit_that_a_later_save_does_not_find_in_the_log_is_missing
     let (mut room, now) = room();
     let (ben, mut out) = (Doc::with_client_id(2), Effects::default());
     let [read_first, logged, unlogged] = ["a", "b", "c"].map(|letter| typed(&ben, letter).update);
-    room.read(std::slice::from_ref(&read_first), now, &mut out);
+    room.read(&log(std::slice::from_ref(&read_first)), now, &mut out);
     room.received(&[on_channel(&read_first), on_channel(&logged)], now, &mut out);
     room.unlogged().begin_save();
     room.received(&[on_channel(&unlogged)], now, &mut out);
-    room.read(&[logged], now, &mut out);
+    room.read(&log(&[logged]), now, &mut out);
     assert!(!room.unlogged().has_missing(), "the last one came after the log was read");
     room.unlogged().begin_save();
     assert!(room.unlogged().has_missing());
@@ -346,7 +357,7 @@ async fn what_is_read_from_the_log_and_waits_is_no_change() {
     let doc = Doc::with_client_id(1);
     typed(&doc, "lost ");
     let waits = typed(&doc, "waits").update;
-    room.read(std::slice::from_ref(&waits), now, &mut Effects::default());
+    room.read(&log(std::slice::from_ref(&waits)), now, &mut Effects::default());
     assert!(!room.take_changed(), "or it would be saved again and again");
 }
 
@@ -375,7 +386,7 @@ async fn of_an_edit_that_fits_nowhere_nobody_gets_the_bytes_and_its_author_is_cl
     assert_eq!(peer.apply(sound), Ok(Applied::New));
     assert_eq!((peer.clock(4), room.document().clock(3), room.document().clock(4)), (1, 0, 1));
     room.unlogged().begin_save();
-    room.read(&[typed(&Doc::with_client_id(1), "abc").update, misfit(4)], now, &mut Effects::default());
+    room.read(&log(&[typed(&Doc::with_client_id(1), "abc").update, misfit(4)]), now, &mut Effects::default());
     assert!(room.unlogged().has_missing(), "the replacement goes into the state");
 }
 
@@ -467,7 +478,7 @@ async fn an_author_whose_edit_builds_on_an_unknown_one_is_asked_until_all_has_co
     let answer = Edit { update: both.into(), saves: second.saves, weight_behind: 0 };
     room.request(author, Request::Offline(answer), now, &mut out);
     assert_eq!(text::plain(room.document()).unwrap(), "never sent second");
-    let [published] = &out.publish[..] else { panic!("{out:?}") };
+    let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
     room.received(&[on_channel(published)], now, &mut Effects::default());
     assert_eq!(messages(&ben).await.unwrap(), [on_channel(published)]);
     room.tick(now + Duration::from_secs(9), &mut Effects::default());
@@ -522,7 +533,7 @@ async fn what_was_heard_and_waits_is_relayed_when_it_fits_and_not_before() {
     let mut out = Effects::default();
     room.received(&[on_channel(&late[0].update)], now, &mut out);
     room.request(author, Request::Edit(late[1].clone()), now, &mut out);
-    let [published] = &out.publish[..] else { panic!("{out:?}") };
+    let [Publication { update: published, .. }] = &out.publish[..] else { panic!("{out:?}") };
     room.received(&[on_channel(published)], now, &mut out);
     for message in messages(&outbox).await.unwrap() {
         let Ok(Message::Update(update)) = Message::decode(&message) else { panic!("{message:?}") };
@@ -540,11 +551,11 @@ async fn after_an_update_that_finds_no_room_to_wait_the_room_is_to_be_loaded_ane
         let doc = Doc::with_client_id(1);
         typed(&doc, "lost ");
         let waits: Vec<Bytes> = (0..PENDING_UPDATES_MAX).map(|_| typed(&doc, "x").update).collect();
-        room.read(&waits, now, &mut Effects::default());
+        room.read(&log(&waits), now, &mut Effects::default());
         assert!(!room.is_overflowed());
         match (is_heard, typed(&doc, "more").update) {
             (true, more) => room.received(&[on_channel(&more)], now, &mut Effects::default()),
-            (false, more) => room.read(&[more], now, &mut Effects::default()),
+            (false, more) => room.read(&log(&[more]), now, &mut Effects::default()),
         }
         assert_eq!((room.is_overflowed(), room.tick_within()), (true, Some(TICK)));
     }

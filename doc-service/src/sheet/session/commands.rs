@@ -1,6 +1,7 @@
 //! Hands the commands of browsers to the editor, and tells them the outcome.
 
 use bytes::Bytes;
+use rustidocs_document::people::Author;
 use rustidocs_editor::outcome::ClipboardContent;
 use rustidocs_editor::reference::Scope;
 use rustidocs_editor::{Command, Notice, Operation, Outcome, RangeRef, TableOperation};
@@ -69,7 +70,9 @@ impl SheetSession {
             };
             client.tell(ShownNotice { n, code, words });
         }
-        self.publish(edit);
+        let mut author = client.author.clone();
+        author.name.get_or_insert_with(|| client.user.name.clone());
+        self.publish(edit, &author);
         Ok(())
     }
 
@@ -95,10 +98,10 @@ impl SheetSession {
     }
 
     /// Queues the updates of an edit for the room, and shows its changes.
-    fn publish(&mut self, edit: Edit) {
+    fn publish(&mut self, edit: Edit, author: &Author) {
         self.made += edit.updates.len() as u64;
         self.bytes += edit.updates.iter().map(Vec::len).sum::<usize>();
-        self.edits.extend(edit.updates.into_iter().map(Bytes::from));
+        self.edits.extend(edit.updates.into_iter().map(|update| (Bytes::from(update), author.clone())));
         self.changed(&edit.changes);
     }
 }

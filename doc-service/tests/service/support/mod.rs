@@ -3,6 +3,7 @@
 pub(crate) mod blocking;
 pub(crate) mod browser;
 pub(crate) mod http;
+pub(crate) mod lines;
 pub(crate) mod resp;
 pub(crate) mod stage;
 pub(crate) mod tokens;

@@ -4,6 +4,7 @@
 //!
 //! - [`rendered`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
 //! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
+//! - `json_cells`: cells and their changes for programs.
 //! - [`chart`]: the pictures of charts.
 //! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
 //! - [`validation`]: lists from which people choose the content of cells.
@@ -16,6 +17,7 @@ mod conditions;
 pub mod export;
 pub mod filter;
 mod fit;
+mod json_cells;
 pub mod region;
 pub mod rendered;
 pub mod search;

@@ -4,20 +4,21 @@ use serde::Serialize;
 use shared::client::Command;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::resp::Value;
+use utoipa::ToSchema;
 
-use crate::Kind;
+use crate::{DocumentOptions, Kind};
 
 /// Version of the layout of documents. A service does not touch a document with a higher version.
 pub const SCHEMA: u64 = 1;
 
-/// The fields of the hash, as they appear in JSON.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// The metadata of a document.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Meta {
     /// The document.
     #[serde(serialize_with = "id")]
+    #[schema(value_type = String)]
     pub id: DocumentId,
     /// `text` or `sheet`.
-    #[serde(serialize_with = "word")]
     pub kind: Kind,
     /// Its title. A document without a title has its id here.
     pub title: String,
@@ -29,6 +30,10 @@ pub struct Meta {
     pub modified: u64,
     /// Version of its layout, see [`SCHEMA`].
     pub schema: u64,
+    /// True if deleted content stays in the document, for `Y.snapshot`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub keep_deleted: bool,
 }
 
 /// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
@@ -50,10 +55,6 @@ fn id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::Ok, S::
     serializer.serialize_str(id.as_str())
 }
 
-fn word<S: serde::Serializer>(kind: &Kind, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(kind.as_str())
-}
-
 impl Meta {
     /// Metadata of a document that nobody has created. A WebSocket client can open such a document.
     pub fn of_unknown(id: &DocumentId, now_ms: u64) -> Meta {
@@ -65,7 +66,13 @@ impl Meta {
             created: now_ms,
             modified: now_ms,
             schema: SCHEMA,
+            keep_deleted: false,
         }
+    }
+
+    /// The options with which the document is loaded.
+    pub fn options(&self) -> DocumentOptions {
+        DocumentOptions { kind: self.kind, keep_deleted: self.keep_deleted }
     }
 
     /// Commands that set every missing field, `created` first. If two callers create a document at the same
@@ -80,7 +87,8 @@ impl Meta {
             ("schema", self.schema.to_string()),
         ];
         let key = self.id.meta_key();
-        fields.iter().map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
+        let fields = fields.into_iter().chain(self.keep_deleted.then(|| ("keep_deleted", "1".to_owned())));
+        fields.map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
     }
 }
 
@@ -105,6 +113,7 @@ impl Found {
                 "created" => meta.created = value.parse().unwrap_or(0),
                 "modified" => meta.modified = value.parse().unwrap_or(0),
                 "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
+                "keep_deleted" => meta.keep_deleted = value == "1",
                 _ => {}
             }
         }

@@ -4,13 +4,11 @@
 //!
 //! - [`meta`]: metadata of one document. [`search`]: finds documents by their titles.
 
-use shared::client::{Client, ClientError, Command};
+use shared::client::{Client, ClientError, Command, Watched};
 use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 use shared::rt::time::{Duration, now_ms};
-
-use crate::Kind;
 
 pub mod meta;
 pub mod search;
@@ -22,6 +20,9 @@ pub use search::Search;
 /// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
 /// not bring the document back.
 const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+/// Attempts to create a document. One fails if another client writes meanwhile, or its slot moves.
+const CREATE_TRIES: usize = 8;
 
 /// The documents of a cluster. The caller checks the lengths of titles and names.
 #[derive(Debug, Clone)]
@@ -35,35 +36,37 @@ impl Catalog {
         Catalog { client }
     }
 
-    /// Creates a document and lists it. Returns `None` if the id is in use. The id of a deleted document can
-    /// be used again.
+    /// Creates a document and lists it. Returns false if the id is in use. The id of a deleted document can
+    /// be used again. The commands of `content` run in the same transaction, and then the document must not
+    /// have any edits yet.
     ///
     /// # Errors
     ///
     /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
     /// the cluster cannot be reached or refuses a command.
-    pub async fn create(
-        &self,
-        id: &DocumentId,
-        kind: Kind,
-        title: &str,
-        workspace: &str,
-    ) -> Result<Option<Meta>, ClientError> {
-        let now = now_ms();
-        let (title, workspace) = (title.to_owned(), workspace.to_owned());
-        let meta =
-            Meta { id: id.clone(), kind, title, workspace, created: now, modified: now, schema: SCHEMA };
-        let key = id.meta_key();
+    pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
+        let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
         let mut commands = meta.set_missing();
         commands.push(Command::new("HDEL").key(&key).arg("deleted"));
         commands.push(Command::new("PERSIST").key(&key));
-        let replies = self.client.transaction(&key, commands).await?;
-        if replies.first().and_then(Value::as_int) != Some(1) {
-            return Ok(None);
+        commands.extend(content);
+        let keys = [key.clone(), id.snapshot_key(), id.state_key(), id.log_key()];
+        let keys = if has_content { &keys[..] } else { &keys[..1] };
+        let mut reads = vec![Command::new("HEXISTS").key(&key).arg("created")];
+        reads.extend(keys[1..].iter().map(|key| Command::new("EXISTS").key(key)));
+        for _ in 0..CREATE_TRIES {
+            let is_free = |found: &[Value]| found.iter().all(|count| count.as_int() == Some(0));
+            match self.client.watched(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
+            {
+                Watched::Done(_) => {
+                    return self.list_as(id, &meta.workspace, meta.created).await.map(|()| true);
+                }
+                Watched::NotWanted => return Ok(false),
+                Watched::Changed => {}
+            }
         }
-        self.list_as(id, &meta.workspace, meta.created).await?;
-        Ok(Some(meta))
+        Err(ClientError::Deadline("others write this document all the time".into()))
     }
 
     /// Reads the metadata of a document.

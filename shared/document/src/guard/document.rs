@@ -1,6 +1,7 @@
 //! The guarded document, which checks every update before the merge engine gets it.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::OnceLock;
 
 use shared::protocol::state_vector::{ClientId, StateVector};
 use yrs::updates::decoder::Decode;
@@ -9,10 +10,10 @@ use yrs::{Doc, ReadTxn, TransactionMut};
 use super::engine::{self, Broken};
 use super::pending::Pending;
 use super::structure::{Before, Fit, Structure};
-use crate::Kind;
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
 use crate::update::{BadUpdate, Bounds, MisplacedEdits, Update, Waits};
+use crate::{DocumentOptions, Kind};
 
 /// A document that accepts updates from any client.
 ///
@@ -32,6 +33,9 @@ pub struct Document {
     /// True if a local edit was made since the last update was applied. Updates may have waited for it. They
     /// are applied before the next update, in the same order as on other clients.
     edited: bool,
+    /// A hash of all deletions, until there may be others. Finding them takes time in proportion to the
+    /// document, and a program that appends rows makes none.
+    deletions: OnceLock<u64>,
 }
 
 /// Result of applying an update.
@@ -52,17 +56,19 @@ pub enum Applied {
 impl Document {
     /// Makes an empty document. `client` is the Yjs client id for local edits. It must be random, have at
     /// most 53 bits, and never be used twice.
-    pub fn new(kind: Kind, client: ClientId) -> Document {
+    pub fn new(options: impl Into<DocumentOptions>, client: ClientId) -> Document {
+        let DocumentOptions { kind, keep_deleted } = options.into();
         Document {
             kind,
             client,
-            doc: engine::new_doc(client),
+            doc: Doc::with_options(yrs::Options { skip_gc: keep_deleted, ..engine::options(client) }),
             structure: Structure::new(kind),
             pending: Pending::default(),
             broken: false,
             impersonated: false,
             wraps: false,
             edited: false,
+            deletions: OnceLock::new(),
         }
     }
 
@@ -72,8 +78,12 @@ impl Document {
     ///
     /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
     /// snapshot is incomplete or the merge engine fails.
-    pub fn load(kind: Kind, client: ClientId, snapshot: &[u8]) -> Result<Document, BadUpdate> {
-        let mut document = Document::new(kind, client);
+    pub fn load(
+        options: impl Into<DocumentOptions>,
+        client: ClientId,
+        snapshot: &[u8],
+    ) -> Result<Document, BadUpdate> {
+        let mut document = Document::new(options, client);
         let applied = document.apply_within(snapshot, Bounds::DOCUMENT)?;
         document.impersonated = false;
         match applied {
@@ -332,6 +342,9 @@ impl Document {
         let update = self.unwrapped(update).inspect_err(|_| self.broken = true)?;
         let walked = Update::walk(&update, Bounds::DOCUMENT).map_err(|_| Broken);
         let entered = walked.and_then(|walked| {
+            if !walked.deletes.is_empty() {
+                self.deletions.take();
+            }
             self.structure.enter(&walked, &mut { usize::MAX }, &mut Before::default()).map_err(|_| Broken)
         });
         match entered {
@@ -356,31 +369,18 @@ impl Document {
         engine::read(&self.doc, look)
     }
 
-    /// Returns a hash of all edits and deletions. Replicas with the same content have the same one. It takes
-    /// time in proportion to the document.
+    /// Returns a hash of all edits and deletions. Replicas with the same content have the same one.
     ///
     /// # Errors
     ///
     /// The document is broken.
     pub fn revision(&self) -> Result<u64, Broken> {
-        self.read(|txn| {
-            let yrs::Snapshot { delete_set, state_map } = txn.snapshot();
-            let known = state_map.iter().map(|(client, clock)| (client.get(), None, *clock));
-            // Replicas split their deleted ranges in different places, so adjacent ones are joined.
-            let deleted = delete_set.iter().map(|(client, ranges)| {
-                ranges.iter().map(|range| (client.get(), Some(range.start), range.end)).collect::<Vec<_>>()
-            });
-            let mut parts: Vec<_> = known.chain(deleted.flatten()).collect();
-            parts.sort_unstable();
-            parts.dedup_by(|next, last| {
-                let is_adjacent = next.0 == last.0 && last.1.is_some() && next.1 == Some(last.2);
-                if is_adjacent {
-                    last.2 = next.2;
-                }
-                is_adjacent
-            });
-            BuildHasherDefault::<DefaultHasher>::default().hash_one(parts)
-        })
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        let deletions =
+            self.read(|txn| *self.deletions.get_or_init(|| hasher.hash_one(engine::deletions(txn))))?;
+        let mut known: Vec<_> = self.state_vector().iter().collect();
+        known.sort_unstable();
+        Ok(hasher.hash_one((known, deletions)))
     }
 
     /// The document of the merge engine, for observers. Edits go through [`Document::edit`], so that the
@@ -461,6 +461,7 @@ impl Document {
         match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {
             Ok(Some(update)) => {
                 self.wraps |= wrapped.is_some();
+                self.deletions.take();
                 decoded.push(update);
                 Ok(match (fit, cleaned) {
                     (Fit::New, Some(cleaned)) => Applied::Cleaned(cleaned),

@@ -24,12 +24,16 @@ pub struct Broken;
 
 /// Makes an empty document of the merge engine, with the options that all peers share.
 pub fn new_doc(client: ClientId) -> Doc {
+    Doc::with_options(options(client))
+}
+
+pub(super) fn options(client: ClientId) -> Options {
     let client = client & NUMBER_MAX;
     let mut options = Options::with_guid_and_client_id(client.to_string().into(), yrs::ClientID::new(client));
     options.offset_kind = OffsetKind::Utf16;
     // Each peer would clean up formatting by itself, and peers with the same updates would differ.
     options.cleanup_formatting = false;
-    Doc::with_options(options)
+    options
 }
 
 /// Decodes an update that was parsed before. Returns `None` if yrs refuses it.
@@ -74,4 +78,22 @@ pub(super) fn transact<T>(
 pub(super) fn read<T>(doc: &Doc, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, Broken> {
     let txn = doc.try_transact().map_err(|_| Broken)?;
     catch_unwind(AssertUnwindSafe(|| look(&txn))).map_err(|_| Broken)
+}
+
+/// Returns client, start and end of all deleted ranges, in order.
+pub(super) fn deletions(txn: &yrs::Transaction<'_>) -> Vec<(ClientId, u32, u32)> {
+    let mut deleted = Vec::new();
+    for (client, ranges) in txn.snapshot().delete_set.iter() {
+        deleted.extend(ranges.iter().map(|range| (client.get(), range.start, range.end)));
+    }
+    deleted.sort_unstable();
+    // Replicas split their deleted ranges in different places.
+    deleted.dedup_by(|next, last| {
+        let is_adjacent = (next.0, next.1) == (last.0, last.2);
+        if is_adjacent {
+            last.2 = next.2;
+        }
+        is_adjacent
+    });
+    deleted
 }

@@ -3,7 +3,7 @@
 use shared::protocol::state_vector::ClientId;
 
 use super::document::Document;
-use crate::Kind;
+use crate::DocumentOptions;
 use crate::update::BadUpdate;
 
 /// Result of [`rebuild`].
@@ -24,14 +24,14 @@ pub struct Rebuilt {
 /// [`BadUpdate`] if the snapshot cannot be loaded. [`BadUpdate::Engine`] if the result gives no valid
 /// snapshot and no update is to blame.
 pub fn rebuild(
-    kind: Kind,
+    options: impl Into<DocumentOptions>,
     client: ClientId,
     snapshot: &[u8],
     updates: &[&[u8]],
 ) -> Result<Rebuilt, BadUpdate> {
-    let mut culprits = Vec::new();
+    let (options, mut culprits) = (options.into(), Vec::new());
     'again: loop {
-        let mut document = Document::load(kind, client, snapshot)?;
+        let mut document = Document::load(options, client, snapshot)?;
         for (at, update) in updates.iter().enumerate() {
             if culprits.contains(&at) {
                 continue;
@@ -46,7 +46,7 @@ pub fn rebuild(
         if document.snapshot().is_ok() {
             return Ok(Rebuilt { document, culprits });
         }
-        match first_that_spoils_the_snapshot(kind, client, snapshot, updates, &culprits)? {
+        match first_that_spoils_the_snapshot(options, client, snapshot, updates, &culprits)? {
             Some(at) => culprits.push(at),
             None => return Err(BadUpdate::Engine),
         }
@@ -54,13 +54,13 @@ pub fn rebuild(
 }
 
 fn first_that_spoils_the_snapshot(
-    kind: Kind,
+    options: DocumentOptions,
     client: ClientId,
     snapshot: &[u8],
     updates: &[&[u8]],
     culprits: &[usize],
 ) -> Result<Option<usize>, BadUpdate> {
-    let mut document = Document::load(kind, client, snapshot)?;
+    let mut document = Document::load(options, client, snapshot)?;
     for (at, update) in updates.iter().enumerate() {
         if !culprits.contains(&at) {
             let _ = document.apply(update);

@@ -4,11 +4,13 @@
 //!
 //! - [`presence`]: the content of an awareness state, as we and the browser editors write it.
 //! - [`person`]: name and colour of a person. [`colors`]: a different colour for everybody.
-//! - [`access`]: the right of a person.
+//! - [`access`]: the right of a person. [`author`]: the sender of an edit.
 
 pub mod access;
+pub mod author;
 pub mod colors;
 pub mod person;
 pub mod presence;
 
 pub use access::{Access, Role};
+pub use author::Author;

@@ -8,17 +8,20 @@ use super::{html, markdown, outline};
 /// A node of ProseMirror JSON: a whole `doc`, a block, or a run of text.
 ///
 /// Its members are `type`, `attrs`, `content`, `marks` and `text`. Others are refused.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
     #[serde(rename = "type")]
     pub(super) kind: String,
     // Absent and empty members are kept apart, because y-prosemirror writes both.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
     pub(super) attrs: Option<Map<String, Value>>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(no_recursion)]
     pub(super) content: Option<Vec<Node>>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Object>)]
     pub(super) marks: Vec<Mark>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) text: Option<String>,

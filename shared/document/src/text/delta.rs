@@ -3,8 +3,9 @@
 
 use super::visible::VisibleText;
 
-/// One step.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// One step through a text. As JSON it is a step of Quill's deltas, such as `{"retain": 5}`.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, utoipa::ToSchema)]
+#[serde(rename_all = "lowercase")]
 pub enum Delta {
     /// Keeps this number of scalars.
     Retain(usize),

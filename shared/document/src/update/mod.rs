@@ -9,11 +9,13 @@
 //! - [`validate`]: a check that needs no document. It returns the clocks and deletions of an update.
 //! - [`walk`]: an update as a list of blocks and deletions that borrow its bytes.
 //! - [`pieces`]: splits a long update into short ones.
+//! - [`entries`]: many entries of maps, without the merge engine.
 //! - [`weight`]: the memory that an update takes once it is applied.
 //! - `content`: kinds of content, their lengths, and nested values.
 //! - `wrap`: hides content from the merge engine that it would change or misread.
 
 pub(super) mod content;
+pub mod entries;
 pub mod pieces;
 pub mod walk;
 pub mod weight;

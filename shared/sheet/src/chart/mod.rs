@@ -20,6 +20,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use shared::limits::{CHART_PIXELS_MAX, CHART_PIXELS_MIN, CHART_TITLE_CHARS_MAX, SHEET_CHARTS_MAX};
 use ts_rs::TS;
+use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
 use super::cell_map::CellKey;
@@ -54,7 +55,7 @@ pub struct Chart {
 }
 
 /// Kind of a chart.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ChartKind {
     /// A line for each series.
@@ -71,7 +72,7 @@ pub enum ChartKind {
 }
 
 /// Meaning of the cells that a chart draws.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 pub struct DataLayout {
     /// True if the first row has names and no values. Stored as the letter `r`.
     #[serde(default)]

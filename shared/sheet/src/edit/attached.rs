@@ -313,7 +313,7 @@ mod tests {
     use super::*;
     use crate::genesis::FIRST_SHEET;
     use crate::rules::{Rule, Test};
-    use crate::{Action, Author, Axis, ChartAction, Style};
+    use crate::{Action, AuthorId, Axis, ChartAction, Style};
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()
@@ -385,11 +385,11 @@ mod tests {
     fn a_row_that_another_inserted_is_in_the_sum_after_a_sort_is_undone() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
-        document.act_for(Author(1));
+        document.act_for(AuthorId(1));
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
-        document.act_for(Author(2));
+        document.act_for(AuthorId(2));
         document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
-        document.act_for(Author(1));
+        document.act_for(AuthorId(1));
         document.undo().unwrap();
         assert_eq!((typed(&document, "A2"), typed(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
     }
@@ -411,7 +411,7 @@ mod tests {
     #[test]
     fn a_sum_that_another_wrote_has_all_rows_after_a_sort_is_undone() {
         let mut document = table();
-        let (ana, ben) = (Author(1), Author(2));
+        let (ana, ben) = (AuthorId(1), AuthorId(2));
         document.act_for(ana);
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[2, 1, 4, 3]).unwrap();

@@ -62,10 +62,12 @@ impl SheetDocument {
         // Each id uses one clock of this client, so no other line gets the same id.
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
-        let before = self.sheet(sheet)?.lines(axis).id(before).into_owned();
+        let lines = self.sheet(sheet)?.lines(axis);
+        let (entry, before) = (lines.entry(before), lines.id(before).into_owned());
         self.change(edit, |txn, sheets| {
             if let Some(order) = order(txn, sheets, sheet, axis) {
-                put_before(txn, &order, &before, (0..count).map(id).collect());
+                let entry = entry.map(|entry| entry as u32).or_else(|| entry_of(txn, &order, &before));
+                order.insert_range(txn, entry.unwrap_or_else(|| order.len(txn)), (0..count).map(id));
             }
         })?;
         let path = [SHEETS, sheet, attributes(axis)].map(Into::into).to_vec();
@@ -234,7 +236,11 @@ impl SheetDocument {
         axis: Axis,
         line: DimensionKey,
     ) -> Result<(), EditError> {
-        let id = self.sheet(sheet)?.lines(axis).id(line).into_owned();
+        let lines = self.sheet(sheet)?.lines(axis);
+        if lines.entry(line).is_some() {
+            return Ok(());
+        }
+        let id = lines.id(line).into_owned();
         let array = self.document.read(|txn| {
             let order = order(txn, &self.sheets, sheet, axis)?;
             if entry_of(txn, &order, &id).is_none() { read::id_of(&order) } else { None }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_FITTED_CELLS_MAX};
 use ts_rs::TS;
+use utoipa::ToSchema;
 use yrs::{Any, Map};
 
 use super::merges::filled;
@@ -13,7 +14,7 @@ use crate::style::{Align, Border, Borders, Style, VerticalAlign};
 use crate::{Cell, DimensionKey, Edit, SheetDocument, key, read};
 
 /// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StyleChange {
     /// Colour of the letters, `#rrggbb`. `None` for the usual one.
@@ -35,7 +36,7 @@ pub enum StyleChange {
 }
 
 /// Sides of the cells in a range.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Sides {
     /// All sides of all cells.

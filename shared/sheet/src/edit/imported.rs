@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustidocs_document::people::person::Person;
+use rustidocs_document::update::entries::{self, Entry};
+use rustidocs_document::update::walk::Id;
 use shared::limits::{
-    CELL_TEXT_BYTES_MAX, CHOICES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX,
-    SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX,
+    CELL_TEXT_BYTES_MAX, CHOICES_MAX, DOCUMENT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX,
+    SHEET_LINES_AT_ONCE_MAX, SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX,
 };
 use yrs::{Any, Map};
 
@@ -50,14 +52,53 @@ pub struct NotTaken {
 }
 
 impl SheetDocument {
-    /// Fills a new document. The edit has many short updates, so that nobody waits long for one of them.
+    /// Makes the updates of a new document. They are short, so that nobody waits long for one of them.
+    /// `annotate` can read the whole workbook, and add notes to it.
+    ///
+    /// The cells never reach the merge engine: they are written as bytes, behind all other edits. So the
+    /// document is used up.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit,
-    /// [`EditError::Broken`] if the document is broken. The document may then be partly filled.
-    pub fn import(&mut self, book: &ImportedWorkbook) -> Result<(Edit, NotTaken), EditError> {
-        self.without_undo(|document| document.import_book(book))
+    /// [`EditError::Broken`] if the document is broken.
+    pub fn import(
+        mut self,
+        book: &ImportedWorkbook,
+        annotate: impl FnOnce(&mut SheetDocument, &mut Edit),
+    ) -> Result<(Vec<Vec<u8>>, NotTaken), EditError> {
+        let mut maps: Vec<(Id, Entries)> = Vec::new();
+        let (mut edit, not_taken) = self.without_undo(|document| {
+            document.import_book(book, |document, _, id, part, entries| {
+                let map = document
+                    .document
+                    .read(|txn| read::id_of(&read::part_of(txn, &document.sheets, id, part)?))?;
+                let (map, sheet) = map.zip(document.workbook.sheet_mut(id)).ok_or(EditError::NoSheet)?;
+                let count = |sheet: &Sheet| sheet.cells.len() + sheet.styles.len();
+                let before = count(sheet);
+                entries.iter().for_each(|(key, value)| read::take_entry(sheet, part, key, value.clone()));
+                let is_distinct = count(sheet) == before + entries.len();
+                maps.push((map, if is_distinct { entries } else { last_of_each_key(entries) }));
+                Ok(())
+            })
+        })?;
+        // A small file may repeat a long text in all cells. Nobody could open such a document again.
+        let is_too_long =
+            |updates: &[Vec<u8>]| updates.iter().map(Vec::len).sum::<usize>() > DOCUMENT_BYTES_MAX;
+        annotate(&mut self, &mut edit);
+        let client = self.document.client();
+        let mut clock = self.document.clock(client);
+        for (map, entries) in maps {
+            for piece in pieces(entries) {
+                let entries = piece.iter().map(|(key, value)| Entry { map, key, value: value.clone() });
+                edit.updates.push(entries::write(Id { client, clock }, entries));
+                clock += piece.len() as u32;
+                if is_too_long(&edit.updates) {
+                    return Err(EditError::TooLarge);
+                }
+            }
+        }
+        if is_too_long(&edit.updates) { Err(EditError::TooLarge) } else { Ok((edit.updates, not_taken)) }
     }
 
     /// Replaces all sheets and names by those of another workbook. Nobody can undo it.
@@ -87,12 +128,17 @@ impl SheetDocument {
                 edit.extend(document.clear(&sheet, CellRange::between(Position::default(), last))?);
                 edit.extend(document.delete_sheet(&sheet)?);
             }
-            edit.extend(document.import_book(&book)?.0);
+            edit.extend(document.import_book(&book, SheetDocument::insert_all)?.0);
             Ok(edit)
         })
     }
 
-    fn import_book(&mut self, book: &ImportedWorkbook) -> Result<(Edit, NotTaken), EditError> {
+    /// `insert` gets the contents and the styles of cells, as [`SheetDocument::insert_all`] does.
+    fn import_book(
+        &mut self,
+        book: &ImportedWorkbook,
+        mut insert: impl FnMut(&mut SheetDocument, &mut Edit, &str, &str, Entries) -> Result<(), EditError>,
+    ) -> Result<(Edit, NotTaken), EditError> {
         let (mut edit, mut not_taken) = (self.begin(), NotTaken::default());
         // The formulas need all sheets.
         let ids = self.make_sheets(&mut edit, &book.sheets)?;
@@ -103,9 +149,12 @@ impl SheetDocument {
         for (id, sheet) in ids.iter().zip(&book.sheets) {
             self.import_lines(&mut edit, id, &sheet.lines, &styles)?;
             self.import_groups(&mut edit, id, &sheet.groups)?;
-            self.import_styles(&mut edit, id, sheet, &styles)?;
             self.put_merges(&mut edit, id, &sheet.merges)?;
-            not_taken.formulas += self.import_cells(&mut edit, id, &sheet.cells)?;
+            let (looks, (cells, refused)) =
+                (self.style_entries(id, sheet, &styles)?, self.cell_entries(id, &sheet.cells)?);
+            insert(self, &mut edit, id, key::STYLES, looks)?;
+            insert(self, &mut edit, id, key::CELLS, cells)?;
+            not_taken.formulas += refused;
             for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
                 let frozen = self.freeze_dimension(id, axis, count)?;
                 edit.updates.extend(frozen.updates);
@@ -241,13 +290,12 @@ impl SheetDocument {
         Ok(())
     }
 
-    fn import_styles(
-        &mut self,
-        edit: &mut Edit,
+    fn style_entries(
+        &self,
         sheet: &str,
         from: &ImportedSheet,
         styles: &[Arc<str>],
-    ) -> Result<(), EditError> {
+    ) -> Result<Entries, EditError> {
         if from.styles.len() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
@@ -256,17 +304,11 @@ impl SheetDocument {
             let key = here.key_at(at.row, at.col)?;
             Some((shared_key(here, key), Any::String(styles.get(*style)?.clone())))
         };
-        let entries = from.styles.iter().filter_map(entry).collect();
-        self.insert_all(edit, sheet, key::STYLES, entries)
+        Ok(from.styles.iter().filter_map(entry).collect())
     }
 
-    /// Returns the number of formulas that cannot be stored.
-    fn import_cells(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        cells: &[ImportedCell],
-    ) -> Result<usize, EditError> {
+    /// Also returns the number of formulas that cannot be stored.
+    fn cell_entries(&self, sheet: &str, cells: &[ImportedCell]) -> Result<(Entries, usize), EditError> {
         if cells.len() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
@@ -297,8 +339,7 @@ impl SheetDocument {
             let key = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
             entries.push((shared_key(here, key), content.to_shared()));
         }
-        self.insert_all(edit, sheet, key::CELLS, entries)?;
-        Ok(refused)
+        Ok((entries, refused))
     }
 
     /// Returns the number of names that cannot be used.
@@ -381,6 +422,11 @@ fn refused(edit: &mut Edit, part: Result<Edit, EditError>) -> Result<usize, Edit
         Err(broken @ EditError::Broken(_)) => Err(broken),
         Err(_) => Ok(1),
     }
+}
+
+/// A file may name a cell twice.
+fn last_of_each_key(entries: Entries) -> Entries {
+    BTreeMap::from_iter(entries).into_iter().collect()
 }
 
 /// Splits entries into pieces of about [`PIECE_BYTES`].

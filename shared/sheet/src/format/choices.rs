@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use ts_rs::TS;
+use utoipa::ToSchema;
 
 use super::code::Part;
 use super::decimal::Decimal;
@@ -9,7 +10,7 @@ use super::{CODE_BYTES_MAX, NumberFormat, NumberKind, show};
 use crate::locale::Locale;
 
 /// A number format that menus offer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Choice {
     /// As short as possible.

@@ -83,7 +83,16 @@ impl DocumentClient {
     /// After [`ClientError::Deadline`], the edit may have been published nevertheless. It is harmless to
     /// publish it again.
     pub async fn publish(&self, update: impl Into<Bytes>) -> Result<LogId, ClientError> {
-        self.client.publishers().publish(&self.id, update.into(), &self.unsaved).await
+        self.publish_as(update.into(), Bytes::new()).await
+    }
+
+    /// Publishes an edit with its author, which is an object of JSON.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::publish`].
+    pub async fn publish_as(&self, update: Bytes, author: Bytes) -> Result<LogId, ClientError> {
+        self.client.publishers().publish(&self.id, update, author, &self.unsaved).await
     }
 
     /// Publishes an awareness update on the channel, but not in the log.

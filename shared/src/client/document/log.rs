@@ -4,10 +4,14 @@ use bytes::Bytes;
 
 use super::log_id::LogId;
 use crate::client::error::ClientError;
+use crate::protocol::message::is_author;
 use crate::resp::Value;
 
 /// The field of a log entry that holds the update.
 pub(crate) const UPDATE_FIELD: &str = "u";
+
+/// The field that holds its author, if one is known.
+pub(crate) const AUTHOR_FIELD: &str = "a";
 
 /// One edit in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +20,15 @@ pub struct LogEntry {
     pub id: LogId,
     /// One Yjs v1 update, as it was published. It is not validated yet.
     pub update: Bytes,
+    /// Its author as an object of JSON, or nothing.
+    pub author: Bytes,
+}
+
+impl LogEntry {
+    /// Makes an entry without an author.
+    pub fn new(id: LogId, update: Bytes) -> LogEntry {
+        LogEntry { id, update, author: Bytes::new() }
+    }
 }
 
 /// The reply to one `XRANGE`.
@@ -41,10 +54,14 @@ impl Page {
             let fields = parts.next().and_then(Value::into_pairs);
             let (Some(id), Some(fields)) = (id, fields) else { return Err(unexpected) };
             page.last = Some(id);
-            let update =
-                fields.into_iter().find(|(field, _)| field.as_bytes() == Some(UPDATE_FIELD.as_bytes()));
-            if let Some(update) = update.and_then(|(_, update)| update.into_bytes()) {
-                page.entries.push(LogEntry { id, update });
+            let field = |name: &str| {
+                let (_, value) =
+                    fields.iter().find(|(field, _)| field.as_bytes() == Some(name.as_bytes()))?;
+                value.clone().into_bytes()
+            };
+            if let Some(update) = field(UPDATE_FIELD) {
+                let author = field(AUTHOR_FIELD).filter(|author| is_author(author)).unwrap_or_default();
+                page.entries.push(LogEntry { id, update, author });
             }
         }
         Ok(page)
@@ -69,7 +86,7 @@ mod tests {
             Page::of(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])])).unwrap();
         assert_eq!((page.count, page.last), (2, Some(LogId { ms: 2, sequence: 0 })));
         let id = LogId { ms: 1, sequence: 0 };
-        assert_eq!(page.entries, [LogEntry { id, update: Bytes::from_static(b"x") }]);
+        assert_eq!(page.entries, [LogEntry::new(id, Bytes::from_static(b"x"))]);
     }
 
     #[test]

@@ -7,7 +7,7 @@
 //!
 //! # Gaps
 //!
-//! A message on the channel is exactly one y-protocols message, without a number. So a receiver cannot see
+//! A message on the channel is one y-protocols message, without a number. So a receiver cannot see
 //! from one message that another is missing. There are two signs of a gap. In both cases the receiver reads
 //! the log from the last entry that it has applied ([`DocumentClient::read_log_since`]):
 //!

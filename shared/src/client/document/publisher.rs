@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::barrier::{EditInFlight, ShardPublisher};
-use super::log::UPDATE_FIELD;
+use super::log::{AUTHOR_FIELD, UPDATE_FIELD};
 use super::log_id::LogId;
 use super::segment::UnsavedEdit;
 use super::unsaved::Unsaved;
@@ -21,7 +21,7 @@ use crate::client::handle::Client;
 use crate::client::nodes::Lane;
 use crate::limits::{MESSAGE_BYTES_MAX, UNSAVED_BYTES_MAX};
 use crate::names::DocumentId;
-use crate::protocol::Message;
+use crate::protocol::message::{is_author, with_author};
 use crate::resp::Value;
 use crate::rt::time::{Instant, timeout_at};
 
@@ -60,6 +60,7 @@ impl Publishers {
         self: &Arc<Self>,
         document: &DocumentId,
         update: Bytes,
+        author: Bytes,
         unsaved: &Arc<Unsaved>,
     ) -> Result<LogId, ClientError> {
         if update.len() > MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES {
@@ -79,6 +80,7 @@ impl Publishers {
         let edit = UnsavedEdit {
             document: document.clone(),
             update,
+            author: if is_author(&author) { author } else { Bytes::new() },
             unsaved: Arc::downgrade(unsaved),
             number,
             _room: room,
@@ -130,16 +132,14 @@ impl Client {
 /// The transaction for an edit. It is idempotent: if an edit is in the log twice, the second copy changes
 /// nothing.
 fn payload(edit: &UnsavedEdit) -> Payload {
-    let message = Message::Update(&edit.update).encode();
-    let commands = [
-        Command::new("XADD")
-            .key(edit.document.log_key())
-            .arg("*")
-            .arg(UPDATE_FIELD)
-            .arg(&edit.update)
-            .idempotent(),
-        Command::new("SPUBLISH").key(edit.document.channel()).arg(message).idempotent(),
-    ];
+    let mut log =
+        Command::new("XADD").key(edit.document.log_key()).arg("*").arg(UPDATE_FIELD).arg(&edit.update);
+    if !edit.author.is_empty() {
+        log = log.arg(AUTHOR_FIELD).arg(&edit.author);
+    }
+    let send =
+        Command::new("SPUBLISH").key(edit.document.channel()).arg(with_author(&edit.update, &edit.author));
+    let commands = [log.idempotent(), send.idempotent()];
     Payload::transaction(Route::Slot(edit.document.slot()), &commands)
 }
 

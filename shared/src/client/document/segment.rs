@@ -18,6 +18,8 @@ pub(super) struct UnsavedEdit {
     pub(super) document: DocumentId,
     /// One Yjs v1 update.
     pub(super) update: Bytes,
+    /// Its author as JSON, or nothing.
+    pub(super) author: Bytes,
     /// Notified when the edit is saved. It is gone if nobody can ask any more.
     pub(super) unsaved: Weak<Unsaved>,
     pub(super) number: u64,
@@ -117,6 +119,7 @@ mod tests {
 
     fn edit(unsaved: &Arc<Unsaved>) -> UnsavedEdit {
         UnsavedEdit {
+            author: Bytes::new(),
             document: "notes".parse().unwrap(),
             update: Bytes::new(),
             unsaved: Arc::downgrade(unsaved),

@@ -1,0 +1,78 @@
+//! `/openapi.json`: the description of the HTTP interface. It is generated from the handlers and their types.
+
+use std::sync::LazyLock;
+
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
+use utoipa::openapi::{Content, Ref, ResponseBuilder};
+use utoipa::{Modify, OpenApi};
+
+use super::error::PROBLEM_TYPE;
+use super::{NoQuery, access, documents, events, files, health, links, programs, roots, webhooks};
+use crate::program::call::ProblemDetails;
+
+#[derive(OpenApi)]
+#[openapi(
+    info(title = "RustiDocs", description = "Texts and spreadsheets that people and programs edit together."),
+    // Relative to this file, so it is right behind a proxy too.
+    servers((url = ".")),
+    paths(
+        documents::list, documents::create, documents::read, documents::rename, documents::delete,
+        programs::read_values, programs::write_values, programs::append_rows, programs::edit,
+        programs::read_content, programs::write_content, events::follow,
+        files::import, roots::list, roots::remove,
+        access::access, links::list, links::make, links::change, links::revoke,
+        webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics,
+    ),
+    components(schemas(ProblemDetails)),
+    // On loopback without a secret, nobody needs a token.
+    security(("token" = []), ()),
+    modifiers(&Common),
+)]
+struct Api;
+
+/// Adds what all operations have in common: the token, and the form of errors.
+struct Common;
+
+impl Modify for Common {
+    fn modify(&self, api: &mut utoipa::openapi::OpenApi) {
+        let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
+        api.components.get_or_insert_default().add_security_scheme("token", token);
+        let problem = |description| {
+            let details = Content::new(Some(Ref::from_schema_name("ProblemDetails")));
+            ResponseBuilder::new().description(description).content(PROBLEM_TYPE, details).build().into()
+        };
+        for path in api.paths.paths.values_mut() {
+            let operations =
+                [&mut path.get, &mut path.put, &mut path.post, &mut path.patch, &mut path.delete];
+            for operation in operations.into_iter().flatten() {
+                operation.responses.responses.extend([
+                    ("4XX".to_owned(), problem("The request is refused, and has changed nothing.")),
+                    ("5XX".to_owned(), problem("The service cannot do this now.")),
+                ]);
+            }
+        }
+    }
+}
+
+/// Returns the description (OpenAPI 3.1). It needs no token.
+pub async fn description(_: NoQuery) -> impl IntoResponse {
+    static JSON: LazyLock<String> = LazyLock::new(|| Api::openapi().to_json().unwrap_or_default());
+    ([(CONTENT_TYPE, "application/json")], JSON.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_schema_that_is_named_is_described() {
+        let api = Api::openapi();
+        let (json, schemas) = (api.to_json().unwrap(), api.components.unwrap().schemas);
+        for reference in json.split("#/components/schemas/").skip(1) {
+            let name = reference.split('"').next().unwrap();
+            assert!(schemas.contains_key(name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Reads and writes entries of shared maps without the merge engine. It takes several microseconds and about
+//! a kilobyte for each, which is most of the cost of a large spreadsheet file.
+//!
+//! A *first entry* is the first value under its key. It names its map and its key, and depends on nothing else.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use shared::protocol::lib0::{write_byte_string, write_number};
+use shared::protocol::state_vector::ClientId;
+use yrs::Any;
+use yrs::encoding::read::Cursor;
+
+use super::content::{self, Content};
+use super::walk::{Block, BlockKind, Delete, Id, Parent, Update};
+use super::{BadUpdate, Bounds};
+
+/// A first entry.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Entry<'a> {
+    /// The edit that made its map.
+    pub map: Id,
+    /// Its key.
+    pub key: &'a str,
+    /// Its value.
+    pub value: Any,
+}
+
+/// Writes entries as one update. The first one is the edit `first`. Their keys must be new in their maps.
+pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = Entry<'a>>) -> Vec<u8> {
+    let mut out = Vec::new();
+    for number in [1, entries.len() as u64, first.client, first.clock.into()] {
+        write_number(&mut out, number);
+    }
+    for Entry { map, key, value } in entries {
+        out.push(content::VALUES | content::HAS_KEY);
+        // The parent is a type that was made by an edit.
+        for number in [0, map.client, map.clock.into()] {
+            write_number(&mut out, number);
+        }
+        write_byte_string(&mut out, key.as_bytes());
+        write_number(&mut out, 1);
+        value.encode(&mut out);
+    }
+    // No deletions.
+    write_number(&mut out, 0);
+    out
+}
+
+/// Takes the first entries out of the nested maps that have one of these keys. Returns the document without
+/// them, which is only good for reading.
+///
+/// `state` is a whole document. There every entry that has lost against another one is deleted, so those that
+/// are left need no merging.
+///
+/// # Errors
+///
+/// The bytes are no valid document.
+pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<Entry<'a>>), BadUpdate> {
+    let update = Update::walk(state, Bounds::DOCUMENT)?;
+    let is_map = |block: &&Block<'_>| {
+        matches!(block.kind, BlockKind::Item { parent: Parent::Type(_), key: Some(key), content: Content::Type(content::MAP), .. }
+            if keys.contains(&key))
+    };
+    let maps: HashSet<Id> = update.blocks.iter().filter(is_map).map(|block| block.id).collect();
+    let deletes = update.deletes.chunk_by(|one, other| one.id.client == other.id.client);
+    let deletes: HashMap<ClientId, &[Delete]> = deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
+    let (mut rest, mut entries) = (Sections::default(), Vec::new());
+    for blocks in update.clients() {
+        let deleted = deletes.get(&blocks[0].id.client).copied().unwrap_or_default();
+        let section = rest.of(blocks[0].id)?;
+        for block in blocks {
+            let next = deleted.get(deleted.partition_point(|range| range.end() <= block.id.clock));
+            let is_deleted = next.is_some_and(|range| range.id.clock <= block.id.clock);
+            match entry(block, state).filter(|entry| !is_deleted && maps.contains(&entry.map)) {
+                Some(entry) => {
+                    entries.push(entry);
+                    section.dropped += 1;
+                }
+                None => section.push(block, state),
+            }
+        }
+    }
+    rest.delete(&update.deletes);
+    Ok((rest.finish(), entries))
+}
+
+/// Joins updates into one. The edits of each client must follow each other, without gap or repetition.
+///
+/// # Errors
+///
+/// An update is not valid, or does not begin where the last one of its client has ended.
+pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, BadUpdate> {
+    let mut joined = Sections::default();
+    for bytes in updates {
+        let update = Update::walk(bytes, Bounds::DOCUMENT)?;
+        for blocks in update.clients() {
+            let section = joined.of(blocks[0].id)?;
+            blocks.iter().for_each(|block| section.push(block, bytes));
+        }
+        joined.delete(&update.deletes);
+    }
+    Ok(joined.finish())
+}
+
+fn entry<'a>(block: &Block<'a>, state: &[u8]) -> Option<Entry<'a>> {
+    let BlockKind::Item { parent: Parent::Type(map), key: Some(key), content: Content::Values, .. } =
+        block.kind
+    else {
+        return None;
+    };
+    let (kind, mut reader) = Update::content(block, state);
+    if kind != content::VALUES || !block.is_exact || reader.number() != Ok(1) {
+        return None;
+    }
+    // The walk has checked the value.
+    let value = Any::decode(&mut Cursor::new(reader.take(reader.remaining()).ok()?)).ok()?;
+    Some(Entry { map, key, value })
+}
+
+/// An update that is being written.
+#[derive(Default)]
+struct Sections {
+    blocks: BTreeMap<ClientId, Section>,
+    /// Start and end of deleted clocks.
+    deletes: BTreeMap<ClientId, Vec<(u32, u32)>>,
+}
+
+/// The blocks of one client.
+#[derive(Default)]
+struct Section {
+    first: u32,
+    end: u32,
+    count: u64,
+    bytes: Vec<u8>,
+    /// Number of edits after `end` that are left out. They become one block without content.
+    dropped: u32,
+}
+
+impl Sections {
+    /// Returns the section that goes on with this edit.
+    fn of(&mut self, Id { client, clock }: Id) -> Result<&mut Section, BadUpdate> {
+        let section =
+            self.blocks.entry(client).or_insert(Section { first: clock, end: clock, ..Section::default() });
+        if section.end == clock { Ok(section) } else { Err(BadUpdate::Clock) }
+    }
+
+    fn delete(&mut self, deletes: &[Delete]) {
+        for delete in deletes {
+            self.deletes.entry(delete.id.client).or_default().push((delete.id.clock, delete.end()));
+        }
+    }
+
+    fn finish(self) -> Vec<u8> {
+        let mut out = Vec::new();
+        write_number(&mut out, self.blocks.len() as u64);
+        // Yjs writes the highest client first.
+        for (client, mut section) in self.blocks.into_iter().rev() {
+            section.write_dropped();
+            for number in [section.count, client, section.first.into()] {
+                write_number(&mut out, number);
+            }
+            out.extend_from_slice(&section.bytes);
+        }
+        write_number(&mut out, self.deletes.len() as u64);
+        for (client, mut ranges) in self.deletes.into_iter().rev() {
+            ranges.sort_unstable();
+            ranges.dedup_by(|next, last| {
+                let touches = next.0 <= last.1;
+                if touches {
+                    last.1 = last.1.max(next.1);
+                }
+                touches
+            });
+            write_number(&mut out, client);
+            write_number(&mut out, ranges.len() as u64);
+            for (start, end) in ranges {
+                write_number(&mut out, start.into());
+                write_number(&mut out, (end - start).into());
+            }
+        }
+        out
+    }
+}
+
+impl Section {
+    fn push(&mut self, block: &Block<'_>, update: &[u8]) {
+        self.write_dropped();
+        self.bytes.extend_from_slice(&update[block.bytes()]);
+        (self.count, self.end) = (self.count + 1, block.end());
+    }
+
+    fn write_dropped(&mut self) {
+        if self.dropped > 0 {
+            self.bytes.push(content::GC);
+            write_number(&mut self.bytes, std::mem::take(&mut self.dropped).into());
+            self.count += 1;
+        }
+    }
+}
