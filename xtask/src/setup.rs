@@ -44,6 +44,7 @@ const TEST_PACKAGES: &[&str] = &[
     "python3-openpyxl",
     "python3-pandas",
     "python3-redis",
+    "python3-venv",
     "python3-xlsxwriter",
     "redis-server",
     "x11-utils",
@@ -144,7 +145,7 @@ pub(crate) fn nextest() -> Outcome {
 
 /// Installs packages of Node.js for every test folder with a lock file.
 pub(crate) fn node_packages() -> Outcome {
-    for folder in ["cluster/tests/ioredis", "doc-service/tests/node", web::FOLDER] {
+    for folder in ["cluster/tests/ioredis", "doc-service/tests/node", "examples/tiptap", web::FOLDER] {
         install_node_packages(&root().join(folder))?;
     }
     Ok(())

@@ -20,6 +20,7 @@
 //! - `memory`: the bound on the memory of documents.
 //! - `foreign`: clients that use only RESP. `control`: `docs:control`. `http`: documents by HTTP.
 //! - `api`: programs read and write values, rows, commands and whole documents.
+//! - `events`: programs follow documents, or get webhooks. `examples`: the programs in `examples/`.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
 //! - `roots`: data beside the text or the sheets of a document.
@@ -39,6 +40,8 @@ mod control;
 mod crash;
 mod disk;
 mod encrypted;
+mod events;
+mod examples;
 mod files;
 mod foreign;
 mod health;
