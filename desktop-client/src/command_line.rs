@@ -36,13 +36,13 @@ pub struct Flags {
     /// authorities of this system
     #[arg(long, value_name = "FILE")]
     tls_ca_cert: Option<PathBuf>,
-    /// Who you are to the others. Default: your login name
+    /// Your name as others see it. Default: your login name
     #[arg(long, env = "RUSTIDOCS_NAME")]
     name: Option<String>,
     /// The colour of your caret. Default: by your name
     #[arg(long, env = "RUSTIDOCS_COLOR", value_name = "#RRGGBB")]
     color: Option<String>,
-    /// What DOCUMENT is if it is missing: text or sheet
+    /// Kind of DOCUMENT if it is new: text or sheet
     #[arg(long, default_value = "text")]
     kind: Kind,
 }

@@ -282,7 +282,8 @@ pub const JWKS_BYTES_MAX: usize = 256 * 1024;
 /// Longest name or id of a person in a token, bytes.
 pub const PERSON_BYTES_MAX: usize = 200;
 
-/// Longest author of an edit, bytes of JSON. It has a name, an id and a link, whose characters may be escaped.
+/// Longest author of an edit, bytes of JSON. It has a name, an id and a link, whose characters may be
+/// escaped.
 pub const AUTHOR_BYTES_MAX: usize = 8 * PERSON_BYTES_MAX;
 
 /// Most links to one document that are valid at the same time.

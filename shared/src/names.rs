@@ -35,13 +35,13 @@ pub struct DocumentId(Box<str>);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BadDocumentId {
     /// The text is empty.
-    #[error("a document id is not empty")]
+    #[error("a document id cannot be empty")]
     Empty,
     /// The text has more than [`DOCUMENT_ID_BYTES_MAX`] bytes.
     #[error("a document id has at most {DOCUMENT_ID_BYTES_MAX} bytes")]
     TooLong,
     /// The text has a brace or a control character.
-    #[error("a document id has no {0:?}")]
+    #[error("a document id cannot contain {0:?}")]
     Character(char),
 }
 

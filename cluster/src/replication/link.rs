@@ -60,7 +60,7 @@ const UNSYNCED_MAX: usize = 4_096;
 
 /// The reason why a link ended.
 #[derive(Debug, thiserror::Error)]
-enum LinkError {
+enum ConnectionError {
     #[error("{0}")]
     Io(#[from] io::Error),
     #[error("{0}")]
@@ -128,10 +128,10 @@ pub async fn run(node: Arc<Node>) {
 }
 
 /// Records that a link ended. Without an error, it ended because the role changed.
-fn note_end(node: &Node, source: &Source, error: Option<&LinkError>) {
+fn note_end(node: &Node, source: &Source, error: Option<&ConnectionError>) {
     let mut status = node.replication.link.lock();
     status.state = LinkState::Connect;
-    let trouble = error.map(LinkError::to_string);
+    let trouble = error.map(ConnectionError::to_string);
     // An error that repeats is logged once.
     if let Some(trouble) = trouble.as_ref().filter(|trouble| status.trouble.as_ref() != Some(trouble)) {
         tracing::warn!(primary = %source, error = trouble, "the link to the primary ended");
@@ -156,11 +156,12 @@ async fn open<'l>(
     store: &'l Store,
     source: &Source,
     may_replace: bool,
-) -> Result<(Link<'l>, Intake<'l>), LinkError> {
+) -> Result<(Link<'l>, Intake<'l>), ConnectionError> {
     node.replication.link.lock().state = LinkState::Connecting;
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
-    let greeted =
-        timeout(repl_timeout, ask_to_follow(node, store, source)).await.map_err(|_| LinkError::Silent)?;
+    let greeted = timeout(repl_timeout, ask_to_follow(node, store, source))
+        .await
+        .map_err(|_| ConnectionError::Silent)?;
     let (stream, input, primary) = greeted?;
     let may_replace = replaces(node, primary, may_replace)?;
     let mut link = Link {
@@ -181,12 +182,12 @@ async fn open<'l>(
     };
     let (kind, end) = link.frame().await?;
     let plan = link.input.split_to(end);
-    let plan = Frame::decode(kind, &plan[HEADER_BYTES..]).ok_or(LinkError::Protocol)?;
+    let plan = Frame::decode(kind, &plan[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
     let intake = match Intake::begin(node, store, &plan, may_replace) {
         Err(error @ IntakeError::WouldLose) => {
             if let Some(bus) = &node.bus {
                 bus.order(|engine, now, rng| engine.primary_has_less(now, rng))
-                    .map_err(LinkError::Unsaved)?;
+                    .map_err(ConnectionError::Unsaved)?;
             }
             return Err(error.into());
         }
@@ -203,20 +204,22 @@ async fn open<'l>(
     for range in intake.not_begun() {
         let mut digests = Vec::new();
         catch_up::range_digests(&node.keyspace, range).await.encode(&mut digests);
-        timeout(repl_timeout, link.stream.write_all(&digests)).await.map_err(|_| LinkError::Silent)??;
+        timeout(repl_timeout, link.stream.write_all(&digests))
+            .await
+            .map_err(|_| ConnectionError::Silent)??;
     }
     Ok((link, intake))
 }
 
 /// Returns true if this node's data may be replaced by less. In a cluster, this is so if the primary was
 /// elected after the one that this node was last in sync with.
-fn replaces(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result<bool, LinkError> {
+fn replaces(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result<bool, ConnectionError> {
     match (&node.bus, primary) {
         (None, _) => Ok(said),
         (Some(bus), Some((id, term))) => bus
             .read(|engine| engine.follows(id, term).then(|| engine.may_replace(term)))
-            .ok_or(LinkError::Stranger),
-        (Some(_), None) => Err(LinkError::Stranger),
+            .ok_or(ConnectionError::Stranger),
+        (Some(_), None) => Err(ConnectionError::Stranger),
     }
 }
 
@@ -258,15 +261,15 @@ struct Link<'l> {
 
 impl Link<'_> {
     /// Reads until the input begins with a complete frame. Returns its kind and the place where it ends.
-    async fn frame(&mut self) -> Result<(u8, usize), LinkError> {
+    async fn frame(&mut self) -> Result<(u8, usize), ConnectionError> {
         loop {
             if let Some(found) =
-                frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| LinkError::Protocol)?
+                frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?
             {
                 return Ok(found);
             }
             let read = timeout(self.repl_timeout, self.stream.read_buf(&mut self.input)).await;
-            if read.map_err(|_| LinkError::Silent)?? == 0 {
+            if read.map_err(|_| ConnectionError::Silent)?? == 0 {
                 return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
             }
         }
@@ -277,7 +280,7 @@ impl Link<'_> {
         &mut self,
         intake: &mut Intake<'_>,
         roles: &mut watch::Receiver<Role>,
-    ) -> Result<(), LinkError> {
+    ) -> Result<(), ConnectionError> {
         loop {
             let store = self.store;
             // The wanted generation is the oldest one that is not on disk, or a later one.
@@ -320,7 +323,7 @@ impl Link<'_> {
             };
             if let Some((kind, end)) = frame {
                 let bytes = self.input.split_to(end).freeze();
-                let frame = Frame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(LinkError::Protocol)?;
+                let frame = Frame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
                 if matches!(frame, Frame::Generation { generation: 1.., .. }) {
                     intake.generation_ends()?;
                 }
@@ -372,14 +375,19 @@ impl Link<'_> {
     /// Handles records, together with those of other ranges that were already received. If a client wants
     /// them on disk, they are synced while they are applied. This gives 1.13 times as many writes at QUORUM
     /// (50 clients at pipeline 16 on two cores).
-    fn records(&mut self, intake: &mut Intake<'_>, range: usize, frame: &Bytes) -> Result<(), LinkError> {
+    fn records(
+        &mut self,
+        intake: &mut Intake<'_>,
+        range: usize,
+        frame: &Bytes,
+    ) -> Result<(), ConnectionError> {
         let (mut frames, mut wanted) = (vec![(range, frame.clone())], 0);
         // An error that ends the link is found by the next read.
         while self.input.len() < AHEAD_BYTES && matches!(ready::read(&self.stream, &mut self.input), Ok(true))
         {
         }
         loop {
-            let next = frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| LinkError::Protocol)?;
+            let next = frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?;
             let Some((kind, end)) = next else { break };
             match Frame::decode(kind, &self.input[HEADER_BYTES..end]) {
                 Some(Frame::Records { range, .. }) if frames.iter().all(|(other, _)| *other != range) => {
@@ -413,9 +421,9 @@ impl Link<'_> {
 
     /// Records that this node's data is a prefix of the primary's. This is on disk before any
     /// acknowledgement.
-    fn in_sync(&self) -> Result<(), LinkError> {
+    fn in_sync(&self) -> Result<(), ConnectionError> {
         if let (Some(bus), Some((_, term))) = (&self.node.bus, self.primary) {
-            bus.order(|engine, _, _| engine.in_sync_with(term)).map_err(LinkError::Unsaved)?;
+            bus.order(|engine, _, _| engine.in_sync_with(term)).map_err(ConnectionError::Unsaved)?;
         }
         self.node.replication.replaced();
         Ok(())
@@ -427,9 +435,9 @@ impl Link<'_> {
         config_epoch: u64,
         slots: &[u8; SlotSet::WIRE_BYTES],
         transfers: &[u8],
-    ) -> Result<(), LinkError> {
+    ) -> Result<(), ConnectionError> {
         let (Some(bus), Some((primary, _))) = (&self.node.bus, self.primary) else { return Ok(()) };
-        let text = std::str::from_utf8(transfers).map_err(|_| LinkError::Protocol)?;
+        let text = std::str::from_utf8(transfers).map_err(|_| ConnectionError::Protocol)?;
         let mut told = ShardSlots {
             config_epoch: Epoch(config_epoch.min(EPOCH_MAX)),
             slots: SlotSet::from_wire(slots),
@@ -439,16 +447,16 @@ impl Link<'_> {
         for line in text.lines().take(TRANSFERS_RECORDED_MAX + 1) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
             if let ["moves", words @ ..] = words.as_slice() {
-                told.moves = extensions::moves(words).map_err(|_| LinkError::Protocol)?;
+                told.moves = extensions::moves(words).map_err(|_| ConnectionError::Protocol)?;
                 continue;
             }
-            let (id, transfer) = extensions::transfer(&words).map_err(|_| LinkError::Protocol)?;
+            let (id, transfer) = extensions::transfer(&words).map_err(|_| ConnectionError::Protocol)?;
             told.transfers.insert(id, transfer);
         }
-        bus.order(|engine, _, _| engine.told_of_shard(primary, told)).map_err(LinkError::Unsaved)
+        bus.order(|engine, _, _| engine.told_of_shard(primary, told)).map_err(ConnectionError::Unsaved)
     }
 
-    fn heard(&self, intake: &Intake<'_>) -> Result<(), LinkError> {
+    fn heard(&self, intake: &Intake<'_>) -> Result<(), ConnectionError> {
         let mut status = self.node.replication.link.lock();
         status.heard_ms = time::now_ms();
         if status.state == LinkState::Sync && intake.follows_all() {
@@ -487,13 +495,13 @@ impl Link<'_> {
 
     /// Sends an acknowledgement. Until all ranges are complete (`whole`), nothing counts as being on disk,
     /// because a crash would empty the others.
-    async fn acknowledge(&mut self, whole: bool) -> Result<(), LinkError> {
+    async fn acknowledge(&mut self, whole: bool) -> Result<(), ConnectionError> {
         let applied = self.unacknowledged.take().map_or(0, |(generation, _)| generation);
         // Only the newest primary that this node knows may count this copy.
         if let (Some(bus), Some((primary, term))) = (&self.node.bus, self.primary)
             && !bus.read(|engine| engine.follows(primary, term))
         {
-            return Err(LinkError::Stranger);
+            return Err(ConnectionError::Stranger);
         }
         self.note_durable();
         let applied = applied.max(self.unsynced.back().map_or(self.durable, |(generation, _)| *generation));
@@ -502,7 +510,7 @@ impl Link<'_> {
         Ack { applied, durable, offset: self.store.ends().iter().sum() }.encode(&mut frame);
         if !self.write_failed {
             let written = timeout(self.repl_timeout, self.stream.write_all(&frame)).await;
-            self.write_failed = written.map_err(|_| LinkError::Silent)?.is_err();
+            self.write_failed = written.map_err(|_| ConnectionError::Silent)?.is_err();
         }
         Ok(())
     }

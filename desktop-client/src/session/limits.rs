@@ -64,17 +64,17 @@ pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 /// Time between two pings to a node of the cluster.
 pub const PING_WAIT: Duration = Duration::from_secs(2);
 
-/// Time after which a link counts as good: the server accepts the messages of this window.
+/// Time after which a connection counts as good: the server accepts the messages of this window.
 pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 
 /// Waiting time before a new connection to a server that refuses the window's edits. Somebody may make room
 /// meanwhile.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
-/// Longest wait until the system takes one frame. A silent link ends sooner.
+/// Longest wait until the system takes one frame. A silent connection ends sooner.
 pub const SEND_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Longest wait for the clean end of a link.
+/// Longest wait for the clean end of a connection.
 pub const LINK_CLOSE_DEADLINE: Duration = Duration::from_millis(300);
 
 /// Longest wait for an answer about the list of documents, and for each further part of it.

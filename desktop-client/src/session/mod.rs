@@ -8,7 +8,7 @@
 //! - [`replica`]: the local document, on the page's thread. [`outgoing`]: its edits on their way.
 //! - [`room`]: one open document on the session's thread. Its parts are [`pending`], [`journal`],
 //!   [`presence`], [`saving`] and [`status`].
-//! - [`link`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
+//! - [`connection`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
 //!   address. [`url`]: links that people send each other. [`connect`]: the socket.
 //! - [`directory`]: the list of documents. `worker`: the session's thread.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
@@ -30,10 +30,10 @@ use tokio::sync::mpsc::error::TrySendError;
 pub mod backoff;
 pub mod colors;
 pub mod connect;
+pub mod connection;
 pub mod directory;
 pub mod journal;
 pub mod limits;
-pub mod link;
 pub mod mailbox;
 pub mod notice;
 pub mod outgoing;

@@ -147,7 +147,7 @@ pub enum BadServer {
     #[error("this address is not encrypted, so no certificate is checked: use https://, wss:// or rediss://")]
     NotEncrypted,
     /// The token has other letters than a token, or the server is a cluster.
-    #[error("this is no token of a document service: copy the whole link")]
+    #[error("this is not a token of a document service: copy the whole link")]
     Token,
     /// The host is missing, or the port is not valid.
     #[error("a server's address is ws://HOST:PORT, ws://HOST:PORT/PATH or redis://HOST:PORT")]

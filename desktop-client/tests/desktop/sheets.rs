@@ -97,7 +97,7 @@ fn who_wrote_a_sum_offline_is_told_of_a_sort_when_they_open_the_sheet_again() {
     wait::until("the sum is there", || has("sorted\n\"\"\n0"));
     ana.close();
     let ana = desktop.sheet("Ana", "budget");
-    ana.wait_says("Somebody sorted or moved lines at the same time. Check the ranges in A5.");
+    ana.wait_says("Somebody sorted or moved rows or columns at the same time. Check the ranges in A5.");
 }
 
 #[test]

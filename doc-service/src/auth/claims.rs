@@ -62,7 +62,7 @@ pub enum BadToken {
     #[error("the token has a wrong claim: {0}")]
     Claim(&'static str),
     /// Its time is over.
-    #[error("the time of this link or token is over: ask for a new one")]
+    #[error("this link or token has expired: ask for a new one")]
     Expired,
     /// Its time has not begun.
     #[error("the token is not valid yet")]
@@ -85,17 +85,18 @@ impl Claims {
     /// [`BadToken::Claim`] if a claim is missing or invalid, [`BadToken::Early`] or [`BadToken::Expired`] if
     /// the token is not valid at `now_s`.
     pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, BadToken> {
-        let role = text(raw_claims, "role", "role is no text")?.ok_or(BadToken::Claim("there is no role"))?;
+        let role =
+            text(raw_claims, "role", "role is not a text")?.ok_or(BadToken::Claim("there is no role"))?;
         let role = role.parse().map_err(|_| BadToken::Claim("role is not read, write or admin"))?;
-        let name = person(text(raw_claims, "name", "name is no text")?)?;
-        let id = person(text(raw_claims, "sub", "sub is no text")?)?;
-        let expires = time(raw_claims, "exp", "exp is no time")?;
-        let begins = time(raw_claims, "nbf", "nbf is no time")?;
+        let name = person(text(raw_claims, "name", "name is not a text")?)?;
+        let id = person(text(raw_claims, "sub", "sub is not a text")?)?;
+        let expires = time(raw_claims, "exp", "exp is not a time")?;
+        let begins = time(raw_claims, "nbf", "nbf is not a time")?;
         let scope = scope(raw_claims)?;
         let link = match raw_claims.get("link") {
             None | Some(Value::Null | Value::Bool(false)) => None,
             Some(Value::Bool(true)) if matches!(scope, Scope::Document(_)) => {
-                let id = text(raw_claims, "jti", "jti is no text")?;
+                let id = text(raw_claims, "jti", "jti is not a text")?;
                 Some(id.ok_or(BadToken::Claim("a link has no jti"))?)
             }
             Some(_) => return Err(BadToken::Claim("link is not true, or not for a document")),
@@ -161,7 +162,7 @@ fn scope(raw_claims: &RawClaims) -> Result<Scope, BadToken> {
     };
     match (document, patterns(raw_claims)?, workspace, everything) {
         (Some(id), None, None, false) => {
-            Ok(Scope::Document(id.parse().map_err(|_| BadToken::Claim("document is no id"))?))
+            Ok(Scope::Document(id.parse().map_err(|_| BadToken::Claim("document is not an id"))?))
         }
         (None, Some(patterns), None, false) => Ok(Scope::Documents(patterns)),
         (None, None, Some(workspace), false) if !workspace.is_empty() => Ok(Scope::Workspace(workspace)),
@@ -175,7 +176,7 @@ fn patterns(raw_claims: &RawClaims) -> Result<Option<Vec<Pattern>>, BadToken> {
     let Some(list) = raw_claims.get("documents").filter(|list| !list.is_null()) else { return Ok(None) };
     let pattern = |entry: &Value| entry.as_str()?.parse().ok();
     let patterns = list.as_array().and_then(|list| list.iter().map(pattern).collect::<Option<_>>());
-    patterns.map(Some).ok_or(BadToken::Claim("documents is no list of ids and prefixes such as project/*"))
+    patterns.map(Some).ok_or(BadToken::Claim("documents is not a list of ids and prefixes such as project/*"))
 }
 
 fn text(raw_claims: &RawClaims, name: &str, otherwise: &'static str) -> Result<Option<String>, BadToken> {

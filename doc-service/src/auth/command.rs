@@ -37,7 +37,7 @@ pub struct TokenFlags {
     /// A stable id of the person
     #[arg(long, value_parser = person)]
     id: Option<String>,
-    /// How long it is valid, such as 90m, 12h, 7d or 4w. Default: without end
+    /// Lifetime of the token, such as 90m, 12h, 7d or 4w. Default: without end
     #[arg(long, value_name = "TIME", value_parser = lifetime::seconds)]
     expires: Option<u64>,
     /// The secret of the service

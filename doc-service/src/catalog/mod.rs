@@ -206,13 +206,13 @@ fn new_id() -> Result<DocumentId, CatalogError> {
 
 fn title(title: String) -> Result<String, CatalogError> {
     if title.trim().is_empty() {
-        return Err(CatalogError::Refused("a title is not empty".into()));
+        return Err(CatalogError::Refused("a title cannot be empty".into()));
     }
     if title.len() > DOCUMENT_TITLE_BYTES_MAX {
         return Err(CatalogError::Refused(format!("a title has at most {DOCUMENT_TITLE_BYTES_MAX} bytes")));
     }
     if title.chars().any(char::is_control) {
-        return Err(CatalogError::Refused("a title has no control characters".into()));
+        return Err(CatalogError::Refused("a title cannot contain control characters".into()));
     }
     Ok(title)
 }

@@ -17,7 +17,7 @@ pub struct Flags {
     /// Something else than serving.
     #[command(subcommand)]
     pub task: Option<Task>,
-    /// Where to serve HTTP and WebSocket
+    /// Address for HTTP and WebSocket
     #[arg(long, env = "RUSTIDOCS_LISTEN", value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     pub listen: String,
     /// Certificate in PEM, for HTTPS and encrypted WebSockets. New files are used without a restart
@@ -46,10 +46,10 @@ pub struct Flags {
     /// Password of the cluster. The variable keeps it out of the list of processes
     #[arg(long, env = "RUSTIDOCS_PASSWORD", hide_env_values = true, allow_hyphen_values = true)]
     pub password: Option<String>,
-    /// How often a changed document is saved as a snapshot, such as 500ms, 3s or 1m
+    /// Interval between the snapshots of a changed document, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,
-    /// How long a document without clients stays open
+    /// Time for which a document without clients stays open
     #[arg(long, env = "RUSTIDOCS_IDLE_AFTER", value_name = "TIME", default_value = "60s")]
     pub idle_after: String,
     /// Memory for open documents, such as 512M or 8G. One document may take a quarter of it

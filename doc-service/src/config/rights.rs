@@ -24,10 +24,10 @@ pub struct RightsFlags {
     /// The public keys (JWKS) of a program or identity provider that signs tokens
     #[arg(long, env = "RUSTIDOCS_JWKS", value_name = "URL|FILE")]
     pub jwks: Option<String>,
-    /// What the claim aud of its tokens must contain. Default: rustidocs
+    /// Required audience (aud) of its tokens. Default: rustidocs
     #[arg(long, env = "RUSTIDOCS_JWKS_AUDIENCE", value_name = "AUD", requires = "jwks")]
     pub jwks_audience: Option<String>,
-    /// What the claim iss of its tokens must be. Set it if the provider signs for others with the same keys
+    /// Required issuer (iss) of its tokens. Set it if the provider signs for others with the same keys
     #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
     pub jwks_issuer: Option<String>,
     /// Pages that may use the service besides its own, such as `https://app.example`

@@ -300,8 +300,8 @@ pub(super) async fn carry_out(
     Ok(())
 }
 
-/// Converts a failed read into a close reason, or `None` if the connection is gone. `bytes_max` is the longest
-/// message of this socket.
+/// Converts a failed read into a close reason, or `None` if the connection is gone. `bytes_max` is the
+/// longest message of this socket.
 pub fn broken(error: axum::Error, bytes_max: usize) -> Option<CloseReason> {
     match error.into_inner().downcast_ref::<tungstenite::Error>() {
         Some(tungstenite::Error::Capacity(_)) => Some(CloseReason::TooBig("the message", bytes_max)),

@@ -104,7 +104,7 @@ macro_rules! from_rejection {
         $(impl From<$rejection> for HttpError {
             fn from(rejection: $rejection) -> HttpError {
                 let status = match rejection.status() {
-                    // The text says if the body is no JSON, or not the expected JSON.
+                    // The text says if the body is not JSON, or not the expected JSON.
                     StatusCode::UNPROCESSABLE_ENTITY => StatusCode::BAD_REQUEST,
                     status => status,
                 };
@@ -122,7 +122,7 @@ fn words(status: StatusCode, rejection: &str) -> String {
     let inner = [
         ("Failed to deserialize query string: ", "the query is not understood: "),
         ("Failed to deserialize the JSON body into the target type: ", "the body is not understood: "),
-        ("Failed to parse the request body as JSON: ", "the body is no JSON: "),
+        ("Failed to parse the request body as JSON: ", "the body is not JSON: "),
     ];
     let rejection = &rejection.replace("there are no fields", "this address takes no parameters");
     let found = inner.iter().find_map(|(theirs, ours)| Some((ours, rejection.strip_prefix(theirs)?)));

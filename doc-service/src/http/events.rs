@@ -32,7 +32,8 @@ use crate::program::feed::Follower;
 use crate::program::feed::event::{Event, id_of};
 use crate::program::{Call, Problem, Programs};
 
-/// Time of silence after which a comment or a ping is sent. Proxies close connections that are silent for long.
+/// Time of silence after which a comment or a ping is sent. Proxies close connections that are silent for
+/// long.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 /// A WebSocket is closed after this time without a sign of life.
@@ -64,8 +65,8 @@ struct Commands {
 
 /// Follows a document: first its content, then each change.
 ///
-/// The data of each server-sent event is one `Event`. A request for a WebSocket gets them as text messages, and
-/// can send `{"request": 1, "commands": […]}`.
+/// The data of each server-sent event is one `Event`. A request for a WebSocket gets them as text messages,
+/// and can send `{"request": 1, "commands": […]}`.
 ///
 /// # Errors
 ///

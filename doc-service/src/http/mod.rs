@@ -6,7 +6,8 @@
 //!   `/sheets/{ID}`: the same for a browser that shows a sheet. `/hocuspocus`: for HocuspocusProvider.
 //! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
 //! - [`documents`]: create, list, read, rename, delete.
-//! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]: `/documents/{ID}/events`.
+//! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]:
+//!   `/documents/{ID}/events`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
 //! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
@@ -101,7 +102,7 @@ async fn in_time(State(deadline): State<Duration>, request: Request, next: Next)
     let deadline = if path == "/files" || programs::is_content(path) { FILE_DEADLINE } else { deadline };
     match timeout(deadline, next.run(request)).await {
         Ok(response) => response,
-        Err(_) => HttpError::too_slow("the request was not there, or not done, in time").into_response(),
+        Err(_) => HttpError::too_slow("the request did not arrive or finish in time").into_response(),
     }
 }
 

@@ -1,5 +1,5 @@
-//! `/webhooks`: list, add and remove webhooks. Only an administrator of everything may, because a webhook hears
-//! of all documents, and makes the service send requests into its own network.
+//! `/webhooks`: list, add and remove webhooks. Only an administrator of everything may, because a webhook
+//! hears of all documents, and makes the service send requests into its own network.
 
 use std::sync::Arc;
 

@@ -292,7 +292,7 @@ impl Session {
             outbox::Waiting::Frames(frames) => frames,
             outbox::Waiting::Close(reason) => return Err(reason),
         };
-        let broken = || CloseReason::ClusterAway("the document is loaded anew".into());
+        let broken = || CloseReason::ClusterAway("the document is being reloaded".into());
         for frame in frames {
             let Frame::Message(message) = frame else {
                 self.connection.answer_ping();
@@ -324,7 +324,8 @@ impl Session {
         &mut self,
         work: impl FnOnce(&mut Replica) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
-        let mut replica = self.replica.take().ok_or_else(|| Problem::busy("the document is loaded anew"))?;
+        let mut replica =
+            self.replica.take().ok_or_else(|| Problem::busy("the document is being reloaded"))?;
         let (result, replica) =
             task::spawn_blocking(move || (work(&mut replica), replica)).await.map_err(Problem::damaged)?;
         self.replica = Some(replica).filter(|replica| !replica.document().is_broken());

@@ -167,7 +167,7 @@ impl WorkbookReplica {
             |row, col| first.key_at(row, col).map(|key| workbook.typed(first, key)).unwrap_or_default();
         let values =
             (0..rows).map(|row| (0..cols).map(|col| CellValue::Text(cell(row, col))).collect()).collect();
-        let end = Position { row: Axis::Row.lines() - 1, col: Axis::Col.lines() - 1 };
+        let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
         let clear =
             |row, col| Operation::Clear { range: CellRange::between(Position { row, col }, end).into() };
         let range = RangeRef::Address("A1".into());
@@ -248,7 +248,7 @@ fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRa
     let first = Scope::new(workbook, "")?.sheet.id();
     let cells =
         workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
-    let end = Position { row: Axis::Row.lines() - 1, col: Axis::Col.lines() - 1 };
+    let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
     let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
     let sheet = workbook.sheet_named(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
     cells.or(sheet.map(|sheet| (sheet, CellRange::between(Position::default(), end)))).ok_or_else(|| {

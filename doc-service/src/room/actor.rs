@@ -231,7 +231,11 @@ impl Actor {
         let mut payloads: Vec<Bytes> = Vec::new();
         let mut next = match first {
             Some(event) => Some(event),
-            None => return Err(End::Closed(CloseReason::ClusterAway("the channel may not be heard".into()))),
+            None => {
+                return Err(End::Closed(CloseReason::ClusterAway(
+                    "the subscription to the channel has ended".into(),
+                )));
+            }
         };
         while let Some(event) = next {
             match event {
@@ -323,7 +327,7 @@ impl Actor {
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
             return Err(End::Closed(CloseReason::ClusterAway(
-                "the channel of the document is not heard".into(),
+                "the channel of the document cannot be reached".into(),
             )));
         }
         self.room.tick(now, out);

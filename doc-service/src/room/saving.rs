@@ -215,7 +215,7 @@ impl Actor {
             Saved::ByAnother => self.saving.ticker.failed(now),
             Saved::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             Saved::Created => {
-                return Err(End::Closed(CloseReason::ClusterAway("the document is loaded anew".into())));
+                return Err(End::Closed(CloseReason::ClusterAway("the document is being reloaded".into())));
             }
             Saved::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "no snapshot can be taken");

@@ -73,7 +73,10 @@ pub async fn take(catalog: &Catalog, memory: &Memory, id: &DocumentId) -> Result
         };
         if stored.readable().as_error().is_some() {
             client
-                .transaction(id.snapshot_key(), [refuse(id, "it is no string"), meta.set_missing()].concat())
+                .transaction(
+                    id.snapshot_key(),
+                    [refuse(id, "it is not a string"), meta.set_missing()].concat(),
+                )
                 .await?;
         } else if take_one(client, memory, &meta, &stored).await? {
             if is_new {

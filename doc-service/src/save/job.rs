@@ -359,6 +359,6 @@ impl Job {
     async fn ask<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, Stop> {
         let (reply, answer) = oneshot::channel();
         let _ = self.room.send(ask(reply)).await;
-        answer.await.map_err(|_| Stop::Saved(Saved::Failed("the document is loaded anew".into())))
+        answer.await.map_err(|_| Stop::Saved(Saved::Failed("the document is being reloaded".into())))
     }
 }

@@ -160,7 +160,7 @@ enum Wake {
 impl Actor {
     async fn open(service: Arc<Service>, id: DocumentId) -> Result<Actor, CloseReason> {
         let connection = RoomConnection::join(&service, &id, StateVector::new(), Extras::None).await?;
-        let late = |_| CloseReason::ClusterAway("the document does not arrive".into());
+        let late = |_| CloseReason::ClusterAway("the document did not arrive in time".into());
         let (update, rest) = timeout(LOAD_DEADLINE, connection.first_state()).await.map_err(late)??;
         let (computed, bytes) = (Arc::new(Notify::new()), update.len());
         // It must be random, as two replicas must never have the same one.
@@ -251,7 +251,7 @@ impl Actor {
         }
         std::mem::take(&mut self.deferred).into_iter().for_each(|request| self.carry_out(request));
         if self.session.is_broken() {
-            return Err(End::Closed(CloseReason::ClusterAway("the sheet is loaded anew".into())));
+            return Err(End::Closed(CloseReason::ClusterAway("the sheet is being reloaded".into())));
         }
         Ok(())
     }

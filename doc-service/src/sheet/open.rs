@@ -97,7 +97,7 @@ impl OpenSheets {
         match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
             Found::Document(meta) if meta.kind == Kind::Sheet => {}
             Found::Document(_) => {
-                return Err(CloseReason::BadAddress("this document is no sheet".into()));
+                return Err(CloseReason::BadAddress("this document is not a sheet".into()));
             }
             Found::Nothing | Found::Deleted => {
                 return Err(CloseReason::BadAddress("there is no such document".into()));

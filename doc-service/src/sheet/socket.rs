@@ -117,7 +117,9 @@ async fn read(
                 Err(error) => place.refuse(error).await,
             },
             Ok(Message::Binary(_)) => {
-                return Some(CloseReason::Refused("a sheet speaks JSON in text frames".into()));
+                return Some(CloseReason::Refused(
+                    "messages about a sheet must be JSON in text frames".into(),
+                ));
             }
             Ok(Message::Ping(carried) | Message::Pong(carried)) => {
                 incoming.handled_control(carried.len());

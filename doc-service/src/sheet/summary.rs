@@ -77,7 +77,7 @@ mod tests {
         let sheet = workbook.sheet("s0").unwrap();
         let key = |row| sheet.key_at(row, 0).unwrap();
         let selected = |last| SelectedCells { sheet: "s0".into(), active: key(0), extent: key(last) };
-        let (column, few) = (selected(Axis::Row.lines() - 1), selected(1));
+        let (column, few) = (selected(Axis::Row.count() - 1), selected(1));
         let (values, mut summaries) = (Values::default(), Summaries::default());
         let mut count = |selected: &SelectedCells| {
             let used = |sheet: &Sheet| values.used(sheet);

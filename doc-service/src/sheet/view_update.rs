@@ -460,7 +460,7 @@ impl View {
         merges: &[CellRange],
     ) -> View {
         let ids = |axis: Axis, shown: &Range<usize>| {
-            let lines = sheet.lines(axis);
+            let lines = sheet.dimension(axis);
             let known = shown.clone().filter_map(|at| lines.at(at));
             known.map(|line| lines.id(line).into_owned()).collect()
         };
@@ -555,7 +555,7 @@ impl Sizes {
     pub fn of(sheet: &Sheet) -> Sizes {
         let axis = |axis: Axis| {
             let mut runs: Vec<(usize, usize, f64)> = Vec::new();
-            for (at, size) in sheet.lines(axis).sizes() {
+            for (at, size) in sheet.dimension(axis).sizes() {
                 if let Some((first, count, same)) = runs.last_mut()
                     && *first + *count == at
                     && *same == size
@@ -567,7 +567,7 @@ impl Sizes {
                     break;
                 }
             }
-            AxisSizes { count: sheet.lines(axis).len(), usual: axis.usual_size(), runs }
+            AxisSizes { count: sheet.dimension(axis).len(), usual: axis.usual_size(), runs }
         };
         Sizes { rows: axis(Axis::Row), cols: axis(Axis::Col) }
     }

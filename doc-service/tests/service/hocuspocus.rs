@@ -307,7 +307,7 @@ fn a_provider_is_asked_for_a_fresh_token_and_stays_in_the_document() {
     ben.ask("tokens", json!({ "first": short, "then": writes, "from": 0 }));
     cleo.ask("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
     dan.ask("renew", json!({ "token": short }));
-    wait_event(&mut dan, "the time of this link or token is over");
+    wait_event(&mut dan, "this link or token has expired");
     wait_event(&mut cleo, "closed");
     ana.append("Hello");
     ben.wait_text("Hello");

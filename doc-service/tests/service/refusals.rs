@@ -89,7 +89,7 @@ fn bad_tokens(revoked: &str) -> Vec<(&'static str, String, &'static str)> {
             forged(json!({ "alg": "HS256", "crit": ["x"] }), all(), by_secret(SECRET)),
             "damaged",
         ),
-        ("its time is over", with("exp", json!(after_s(-1))), "time of this link"),
+        ("its time is over", with("exp", json!(after_s(-1))), "has expired"),
         ("its time comes later", with("nbf", json!(after_s(3_600))), "not valid yet"),
         ("a time in words", with("exp", json!("2030-01-01")), "exp"),
         ("for another program", with("aud", json!("shop")), "aud"),

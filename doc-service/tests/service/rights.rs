@@ -155,7 +155,7 @@ async fn a_token_ends_at_its_time_and_an_end_is_final() {
     ben.type_in("in time").await;
     ben.seen().await;
     let closed = ben.wait_closed().await;
-    assert!(closed.code == 4401 && closed.reason.contains("time of this link"), "{closed:?}");
+    assert!(closed.code == 4401 && closed.reason.contains("has expired"), "{closed:?}");
     assert_eq!(ask(&stage.service, &token, "GET", "/documents/notes", None).status, 401);
 }
 

@@ -391,7 +391,7 @@ async fn only_sheets_are_shown() {
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(text)).status, 201);
-    for (id, words) in [("notes", "this document is no sheet"), ("nothing", "there is no such document")] {
+    for (id, words) in [("notes", "this document is not a sheet"), ("nothing", "there is no such document")] {
         let closed = Browser::connect(&address, id).await.wait_closed().await;
         assert_eq!((closed.code, closed.reason.as_str()), (4404, words));
     }

@@ -1,9 +1,9 @@
 // Requests to the document service.
 
 import { ROOT } from './address'
+import { messages } from './messages'
 import { SILENCE_S_MAX } from './reach'
 import { tokenFor } from './tokens'
-import { words } from './words'
 
 /** What the service says of a document. */
 export interface DocumentInfo {
@@ -109,7 +109,7 @@ async function exchange(address: string, options: RequestInit, wait: number): Pr
     }
     return { status, headers, content: new Blob(parts, { type: headers.get('content-type') ?? '' }) }
   } catch {
-    throw new RequestError(0, words.unreachable)
+    throw new RequestError(0, messages.unreachable)
   } finally {
     clearTimeout(timer)
   }
@@ -120,21 +120,21 @@ const json = async <T>({ status, content }: Answer): Promise<T> => (status === 2
 async function reason(answer: Answer): Promise<string> {
   switch (answer.status) {
     case 401:
-      return words.noToken
+      return messages.noToken
     case 403:
-      return words.notAllowed
+      return messages.notAllowed
     case 404:
-      return words.noDocument
+      return messages.noDocument
     case 502:
     case 504:
-      return words.unreachable
+      return messages.unreachable
     case 503:
-      return words.clusterAway
+      return messages.clusterAway
   }
   try {
     const { error } = await json<{ error: string }>(answer)
-    return words.refused(error)
+    return messages.refused(error)
   } catch {
-    return words.refused(String(answer.status))
+    return messages.refused(String(answer.status))
   }
 }

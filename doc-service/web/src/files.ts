@@ -2,9 +2,9 @@
 
 import { documentPath, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
+import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
-import { words } from './words'
 
 /** Endings of the names of files that can be opened. */
 const ENDINGS = '.xlsx,.xlsm,.ods,.csv,.tsv,.tab,.txt'
@@ -13,7 +13,7 @@ const ENDINGS = '.xlsx,.xlsm,.ods,.csv,.tsv,.tab,.txt'
 const ENCODINGS = ['UTF-8', 'windows-1252', 'windows-1250', 'windows-1251', 'UTF-16LE', 'Shift_JIS', 'GBK']
 
 /** Number of lost parts of each kind, by the codes of `shared/files/src/losses.rs`. */
-export type Losses = Partial<Record<keyof typeof words.files.parts, number>>
+export type Losses = Partial<Record<keyof typeof messages.files.parts, number>>
 
 /** How a text file is written. */
 interface TextForm {
@@ -37,7 +37,7 @@ export function openFile(): void {
     const file = input.files?.[0]
     if (file === undefined) return
     const failed = (error: Error): void => {
-      openDialog(words.files.notOpened(file.name), [h('p', {}, error.message)])
+      openDialog(messages.files.notOpened(file.name), [h('p', {}, error.message)])
     }
     void (/\.(csv|tsv|tab|txt)$/i.test(file.name) ? openText(file) : make(file, {})).catch(failed)
   })
@@ -50,7 +50,7 @@ async function make(file: File, form: Partial<TextForm>): Promise<void> {
   const { id, not_kept: losses } = await upload<Created>(`/files?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
   if (Object.keys(losses).length === 0) return await show()
-  openDialog(words.files.opened(file.name), notKept(losses), { label: words.files.show, run: show })
+  openDialog(messages.files.opened(file.name), notKept(losses), { label: messages.files.show, run: show })
 }
 
 /** Shows the first rows of a text file, and lets the person correct how it is read. */
@@ -81,19 +81,19 @@ async function openText(file: File): Promise<void> {
       ...options.map(([value, name]) => h('option', { value, selected: value === chosen }, name)),
     )
   }
-  const { separators, decimals } = words.files
+  const { separators, decimals } = messages.files
   const encoding = choice(
-    words.files.encoding,
+    messages.files.encoding,
     first.form.encoding,
     ENCODINGS.map(name => [name, name]),
   )
-  const separator = choice(words.files.separator, first.form.separator, [
+  const separator = choice(messages.files.separator, first.form.separator, [
     [',', separators.comma],
     [';', separators.semicolon],
     ['\t', separators.tab],
     ['|', '|'],
   ])
-  const decimal = choice(words.files.decimal, first.form.decimal, [
+  const decimal = choice(messages.files.decimal, first.form.decimal, [
     ['.', decimals.point],
     [',', decimals.comma],
   ])
@@ -109,19 +109,19 @@ async function openText(file: File): Promise<void> {
   show(first)
   const field = (label: string, select: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, select)
   openDialog(
-    words.files.howToRead(file.name),
+    messages.files.howToRead(file.name),
     [
       h(
         'div',
         { class: 'file-form' },
-        field(words.files.encoding, encoding),
-        field(words.files.separator, separator),
-        field(words.files.decimal, decimal),
+        field(messages.files.encoding, encoding),
+        field(messages.files.separator, separator),
+        field(messages.files.decimal, decimal),
       ),
-      h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': words.files.preview }, table),
+      h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': messages.files.preview }, table),
       trouble,
     ],
-    { label: words.files.open, run: async () => await make(file, form()) },
+    { label: messages.files.open, run: async () => await make(file, form()) },
   )
 }
 
@@ -134,9 +134,9 @@ export async function saveFile({ id, title }: DocumentInfo, format: 'xlsx' | 'cs
     const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}`, id)
     const run = async (): Promise<void> => save(content, `${title}.${format}`)
     if (Object.keys(losses).length === 0) return await run()
-    openDialog(words.files.saved(title), notKept(losses), { label: words.download, run })
+    openDialog(messages.files.saved(title), notKept(losses), { label: messages.download, run })
   } catch (error) {
-    openDialog(words.notDownloaded, [h('p', {}, (error as Error).message)])
+    openDialog(messages.notDownloaded, [h('p', {}, (error as Error).message)])
   }
 }
 
@@ -148,9 +148,9 @@ export function save(content: Blob, name: string): void {
 }
 
 function notKept(losses: Losses): HTMLElement[] {
-  const parts = Object.entries(losses) as Array<[keyof typeof words.files.parts, number]>
-  const name = (part: keyof typeof words.files.parts, count: number): string => words.files.parts[part]?.(count) ?? part
-  return [h('p', {}, words.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
+  const parts = Object.entries(losses) as Array<[keyof typeof messages.files.parts, number]>
+  const name = (part: keyof typeof messages.files.parts, count: number): string => messages.files.parts[part]?.(count) ?? part
+  return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 
 /** The person's country as the service knows it, such as `de_DE`. */

@@ -12,8 +12,8 @@ import { documentAt } from './address'
 import { showDocument } from './document/page'
 import { showList } from './list/page'
 import './style/index.css'
+import { locale } from './messages'
 import { takeTokenFromAddress } from './tokens'
-import { locale } from './words'
 
 document.documentElement.lang = locale
 takeTokenFromAddress()

@@ -1,7 +1,7 @@
 // The person at this page, and others: name and colour, as in the desktop window.
 
+import { messages } from './messages'
 import { keep, recall } from './storage'
-import { words } from './words'
 
 /** A person as the others see them. */
 export interface Person {
@@ -31,7 +31,8 @@ const STORE = 'name'
 /** Makes a person with a name that can be shown. Without a valid colour, the colour depends on the name. */
 export function person(name: unknown, color?: unknown): Person {
   const shown =
-    [...(typeof name === 'string' ? name : '').replace(/\p{Cc}/gu, '').trim()].slice(0, NAME_CHARS_MAX).join('') || words.someone
+    [...(typeof name === 'string' ? name : '').replace(/\p{Cc}/gu, '').trim()].slice(0, NAME_CHARS_MAX).join('') ||
+    messages.someone
   const isColor = typeof color === 'string' && /^#[0-9a-f]{6}$/i.test(color)
   return { name: shown, color: isColor ? color.toLowerCase() : paletteColor(shown) }
 }
@@ -50,7 +51,7 @@ export function initials({ name }: Person): string {
 export function ownName(): string {
   let name = recall(STORE)
   if (name === null) {
-    name = words.guest(10 + (crypto.getRandomValues(new Uint8Array(1))[0]! % 90))
+    name = messages.guest(10 + (crypto.getRandomValues(new Uint8Array(1))[0]! % 90))
     keepOwnName(name)
   }
   return name

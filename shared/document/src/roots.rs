@@ -11,6 +11,6 @@ pub const NAMES: &str = "names";
 /// Notes on cells, in a sheet document.
 pub const NOTES: &str = "notes";
 /// Lists from which people choose the content of cells, in a sheet document.
-pub const CHOICES: &str = "choices";
+pub const VALIDATIONS: &str = "choices";
 /// All root types of a sheet document. They are maps.
-pub const OF_SHEET: [&str; 4] = [SHEETS, NAMES, NOTES, CHOICES];
+pub const OF_SHEET: [&str; 4] = [SHEETS, NAMES, NOTES, VALIDATIONS];

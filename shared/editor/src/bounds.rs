@@ -87,7 +87,7 @@ fn check(fits: bool) -> Result<(), Refusal> {
 
 /// Refuses to style too many single cells. Whole rows and columns have one style.
 fn check_styled(range: CellRange) -> Result<(), Refusal> {
-    check(match (range.rows() == Axis::Row.lines(), range.cols() == Axis::Col.lines()) {
+    check(match (range.rows() == Axis::Row.count(), range.cols() == Axis::Col.count()) {
         (true, true) => true,
         (true, false) => range.cols() <= SHEET_ACTION_CELLS_MAX,
         (false, true) => range.rows() <= SHEET_ACTION_CELLS_MAX,
@@ -139,7 +139,7 @@ fn check_copy(sheet: &Sheet, values: &Values, range: CellRange, used: Position) 
 /// columns, only as much is filled as the clipboard has.
 fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), Refusal> {
     let Table { rows, cols, cells } = Table::of(text).with(html.unwrap_or_default());
-    let (down, across) = (into.last_row + 1 == Axis::Row.lines(), into.last_col + 1 == Axis::Col.lines());
+    let (down, across) = (into.last_row + 1 == Axis::Row.count(), into.last_col + 1 == Axis::Col.count());
     let filled = match (down, across) {
         (false, false) => into.cells(),
         (true, false) => rows.saturating_mul(into.cols()),
@@ -243,7 +243,7 @@ fn after_field(text: &str) -> &str {
 /// Returns the part of a range that has content. Whole rows and columns end at the last cell with content.
 pub fn filled(range: CellRange, used: Position) -> CellRange {
     let last = |first: usize, last: usize, axis: Axis, used: usize| {
-        if last + 1 == axis.lines() { used.max(first + 1) - 1 } else { last }
+        if last + 1 == axis.count() { used.max(first + 1) - 1 } else { last }
     };
     CellRange {
         last_row: last(range.first_row, range.last_row, Axis::Row, used.row),

@@ -70,7 +70,7 @@ impl<'w> Scope<'w> {
     ///
     /// [`Refusal::Gone`] if it was deleted, or lies beyond the sheet.
     pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, Refusal> {
-        let lines = self.sheet.lines(axis);
+        let lines = self.sheet.dimension(axis);
         let position = match index {
             Index::Id(id) => match lines.line(id) {
                 Some(line) => lines.position(line),

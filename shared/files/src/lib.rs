@@ -98,7 +98,7 @@ impl Format {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum FileError {
     /// It is no spreadsheet.
-    #[error("this is no spreadsheet that can be read: xlsx, ods, csv and tsv are")]
+    #[error("this file cannot be read as a spreadsheet: use xlsx, ods, csv or tsv")]
     Unknown,
     /// It has the form of Excel 97, or is encrypted, which looks the same.
     #[error("this file is protected by a password, or older than 2007: save it as xlsx without a password")]

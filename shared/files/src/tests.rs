@@ -106,9 +106,9 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     let hidden: Vec<usize> = sheet.rows().sizes().map(|(row, _)| row).collect();
     assert_eq!(hidden, [6, 7, 11, 12], "two of them are in a collapsed group");
     for axis in [Axis::Row, Axis::Col] {
-        let groups = ours.workbook().sheets()[0].lines(axis).groups();
+        let groups = ours.workbook().sheets()[0].dimension(axis).groups();
         assert!(!groups.is_empty());
-        assert_eq!(sheet.lines(axis).groups(), groups);
+        assert_eq!(sheet.dimension(axis).groups(), groups);
     }
     assert_eq!(back.workbook().names().collect::<Vec<_>>(), [("price", "=Sheet1!$A$1".to_owned())]);
 }

@@ -133,7 +133,7 @@ impl DimensionRange {
     /// The position before which these lines move by one step, over the next visible line. `None` at the end
     /// of the sheet.
     pub fn step(self, sheet: &Sheet, forward: bool) -> Option<usize> {
-        let lines = sheet.lines(self.axis);
+        let lines = sheet.dimension(self.axis);
         let is_visible = |at: &usize| lines.at(*at).is_some_and(|line| lines.is_seen(line));
         if forward {
             let next = (self.at + self.count..lines.len()).find(is_visible)? + 1;
@@ -221,7 +221,7 @@ impl SheetDocument {
 
     fn fill(&mut self, sheet: &str, range: CellRange, axis: Axis) -> Result<Edit, EditError> {
         let lines = if axis == Axis::Row { range.rows() } else { range.cols() };
-        if lines == axis.lines() {
+        if lines == axis.count() {
             return Err(EditError::TooLarge);
         }
         let (mut from, mut into) = (range, range);
@@ -231,7 +231,7 @@ impl SheetDocument {
         };
         if first == last {
             // There is nothing before the first line, so it stays as it is.
-            let lines = self.workbook().sheet(sheet).ok_or(EditError::NoSheet)?.lines(axis);
+            let lines = self.workbook().sheet(sheet).ok_or(EditError::NoSheet)?.dimension(axis);
             *first = lines.unfiltered(0..*first).next_back().unwrap_or(*first);
         } else {
             *start += 1;

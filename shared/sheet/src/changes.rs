@@ -4,12 +4,12 @@ use super::cell_map::CellKey;
 use super::workbook::SheetId;
 
 /// Words for [`Change::Reordered`].
-pub const REORDERED: &str = "Two people sorted or moved the same lines at the same time. \
+pub const REORDERED: &str = "Two people sorted or moved the same rows or columns at the same time. \
                              Check that sums still have all their cells.";
 
 /// Returns the words for [`Change::Torn`].
 pub fn torn(names: &str) -> String {
-    format!("Somebody sorted or moved lines at the same time. Check the ranges in {names}.")
+    format!("Somebody sorted or moved rows or columns at the same time. Check the ranges in {names}.")
 }
 
 /// Words for [`Edit::is_partial`].
@@ -38,7 +38,7 @@ pub enum Change {
     Charts(SheetId),
     /// Names for formulas changed.
     Names,
-    /// Notes or choices of cells changed.
+    /// Notes or validations of cells changed.
     Notes,
 }
 

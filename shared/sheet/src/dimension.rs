@@ -85,7 +85,7 @@ pub struct Dimension {
 
 impl Axis {
     /// Returns the number of lines in a sheet.
-    pub const fn lines(self) -> usize {
+    pub const fn count(self) -> usize {
         match self {
             Axis::Row => SHEET_ROWS_MAX,
             Axis::Col => SHEET_COLS_MAX,
@@ -351,7 +351,7 @@ impl Dimension {
         let mut entries = 0;
         for id in ids.inspect(|_| entries += 1).flatten() {
             let line = self.intern(id);
-            if seen.len() >= self.axis.lines() {
+            if seen.len() >= self.axis.count() {
                 continue;
             }
             if !seen.insert(line) {
@@ -379,11 +379,11 @@ impl Dimension {
         self.update_shown();
     }
 
-    /// Follows new entries of the shared array, without reading the others again. Returns false if that is not
-    /// enough, because some lines are known already.
+    /// Follows new entries of the shared array, without reading the others again. Returns false if that is
+    /// not enough, because some lines are known already.
     pub(super) fn insert(&mut self, entry: usize, ids: &[Arc<str>]) -> bool {
         let Some(listed) =
-            self.listed.filter(|listed| entry <= *listed && listed + ids.len() <= self.axis.lines())
+            self.listed.filter(|listed| entry <= *listed && listed + ids.len() <= self.axis.count())
         else {
             return false;
         };
@@ -428,7 +428,7 @@ impl Dimension {
             let said = self.attributes.range(lines);
             said.filter(|(_, said)| said.deleted).map(|(line, _)| *line)
         };
-        self.order = Arc::new(Order::new(&self.placed, deleted, self.axis.lines()));
+        self.order = Arc::new(Order::new(&self.placed, deleted, self.axis.count()));
         self.outline.place(&self.order);
     }
 }

@@ -17,7 +17,7 @@ use super::observed::{self, Others, Sink};
 use super::torn::NewOrder;
 use super::undo_stacks::{AuthorId, UndoStacks};
 use super::workbook::Workbook;
-use super::{CHOICES, NAMES, NOTES, SHEETS, read};
+use super::{NAMES, NOTES, SHEETS, VALIDATIONS, read};
 
 /// A sheet document with its workbook.
 pub struct SheetDocument {
@@ -25,7 +25,7 @@ pub struct SheetDocument {
     pub(super) sheets: MapRef,
     pub(super) names: MapRef,
     pub(super) notes: MapRef,
-    pub(super) choices: MapRef,
+    pub(super) validations: MapRef,
     others: Others,
     pub(super) workbook: Workbook,
     touched: Sink,
@@ -66,20 +66,20 @@ impl SheetDocument {
         let broken = |Broken| BadUpdate::Engine;
         let (sheets, others) = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| BadUpdate::Engine)?;
-            let others = [NAMES, NOTES, CHOICES].map(|name| txn.get_or_insert_map(name));
+            let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
             (txn.get_or_insert_map(SHEETS), others)
         };
         let workbook = Workbook::read(&document).map_err(broken)?;
         let touched = observed::observe(&sheets, &others);
-        let roots = [NAMES, NOTES, CHOICES].into_iter().zip(&others);
+        let roots = [NAMES, NOTES, VALIDATIONS].into_iter().zip(&others);
         let undo_stacks = UndoStacks::observe(roots.chain([(SHEETS, &sheets)]));
-        let [names, notes, choices] = others.clone();
+        let [names, notes, validations] = others.clone();
         Ok(SheetDocument {
             document,
             sheets,
             names,
             notes,
-            choices,
+            validations,
             others,
             workbook,
             touched,

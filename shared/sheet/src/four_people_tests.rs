@@ -249,7 +249,7 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &Act) -> Result<Edit
             }
         }
         Act::Filter(cells, hidden) => {
-            let line = |axis, at| here.lines(axis).at(at).unwrap();
+            let line = |axis, at| here.dimension(axis).at(at).unwrap();
             let cols = (line(Axis::Col, cells.first_col), line(Axis::Col, cells.last_col));
             let conditions = [(cols.0, Condition::Filled)].into();
             let filter = Filter { header: line(Axis::Row, cells.first_row), cols, conditions };
@@ -258,7 +258,7 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &Act) -> Result<Edit
             Action::Filter((!hidden.is_empty()).then_some(filter), hidden_rows)
         }
         Act::Undelete(axis) => {
-            let gone: Vec<DimensionKey> = here.lines(*axis).deleted().take(2).collect();
+            let gone: Vec<DimensionKey> = here.dimension(*axis).deleted().take(2).collect();
             return document.undelete_dimension(id, *axis, &gone);
         }
         Act::MoveSheet(to) => return document.move_sheet(id, *to),

@@ -207,7 +207,7 @@ impl Palette {
 }
 
 fn lists(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedValidation> {
-    let mut all: Vec<&DataValidation> = workbook.choices.values().collect();
+    let mut all: Vec<&DataValidation> = workbook.validations.values().collect();
     all.sort_by_key(|list| list.order);
     let list = |list: &DataValidation| {
         let (_, range) = formula::referred(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
@@ -231,7 +231,7 @@ fn charts(sheet: &Sheet) -> Vec<ImportedChart> {
 
 /// Returns the notes as people read them.
 fn notes_of(sheet: &Sheet) -> Vec<ImportedNote> {
-    let last = Position { row: Axis::Row.lines(), col: Axis::Col.lines() };
+    let last = Position { row: Axis::Row.count(), col: Axis::Col.count() };
     let found = sheet.notes_in(CellRange::between(Position::default(), last)).into_iter();
     let note = |(at, note): (Position, &notes::Note)| {
         let author = note.keys().next().cloned().unwrap_or_default();
@@ -248,7 +248,7 @@ fn groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
             at: group.first,
             count: group.last + 1 - group.first,
         };
-        sheet.lines(axis).groups().iter().map(move |group| (range(group), group.collapsed))
+        sheet.dimension(axis).groups().iter().map(move |group| (range(group), group.collapsed))
     };
     of(Axis::Row).chain(of(Axis::Col)).collect()
 }
@@ -258,11 +258,11 @@ fn groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
 fn lines(sheet: &Sheet, palette: &mut Palette) -> Vec<ImportedDimension> {
     let mut found = Vec::new();
     if let Some(style) = &sheet.whole_style {
-        let range = DimensionRange { axis: Axis::Col, at: 0, count: Axis::Col.lines() };
+        let range = DimensionRange { axis: Axis::Col, at: 0, count: Axis::Col.count() };
         found.push(ImportedDimension { range, size: None, hidden: false, style: Some(palette.place(style)) });
     }
     for (axis, styles) in [(Axis::Col, &sheet.col_styles), (Axis::Row, &sheet.row_styles)] {
-        let lines = sheet.lines(axis);
+        let lines = sheet.dimension(axis);
         // A person's own filter is not part of the document.
         let has_filter = lines.filters().next().is_some();
         let mut by_position: BTreeMap<usize, ImportedDimension> = BTreeMap::new();

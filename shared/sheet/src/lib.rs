@@ -123,7 +123,7 @@ pub use locale::Locale;
 pub use merged::Merges;
 pub use order::Order;
 pub use range::{CellRange, Position};
-pub use rustidocs_document::roots::{CHOICES, NAMES, NOTES, SHEETS};
+pub use rustidocs_document::roots::{NAMES, NOTES, SHEETS, VALIDATIONS};
 pub use selection::Selection;
 pub use style::Style;
 pub use undo_stacks::AuthorId;

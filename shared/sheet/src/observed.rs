@@ -20,7 +20,7 @@ pub(super) struct Touched {
     sheets: bool,
     names: bool,
     notes: bool,
-    choices: bool,
+    validations: bool,
     by_sheet: BTreeMap<SheetId, TouchedSheet>,
     pub(super) placed: Vec<Placed>,
 }
@@ -53,11 +53,11 @@ enum OrderChange {
 
 pub(super) type Sink = Arc<Mutex<Touched>>;
 
-/// The root types beside the sheets: names, notes and choices.
+/// The root types beside the sheets: names, notes and validations.
 pub(super) type Others = [MapRef; 3];
 
 /// Collects the changes of every transaction.
-pub(super) fn observe(sheets: &MapRef, [names, notes, choices]: &Others) -> Sink {
+pub(super) fn observe(sheets: &MapRef, [names, notes, validations]: &Others) -> Sink {
     let sink = Sink::default();
     let for_sheets = sink.clone();
     sheets.observe_deep(super::SHEETS, move |txn, events| {
@@ -68,8 +68,8 @@ pub(super) fn observe(sheets: &MapRef, [names, notes, choices]: &Others) -> Sink
     names.observe(super::NAMES, move |_, _| for_names.lock().names = true);
     let for_notes = sink.clone();
     notes.observe(super::NOTES, move |_, _| for_notes.lock().notes = true);
-    let for_choices = sink.clone();
-    choices.observe(super::CHOICES, move |_, _| for_choices.lock().choices = true);
+    let for_validations = sink.clone();
+    validations.observe(super::VALIDATIONS, move |_, _| for_validations.lock().validations = true);
     sink
 }
 
@@ -119,7 +119,7 @@ impl Touched {
         self,
         txn: &T,
         sheets: &MapRef,
-        [names, notes, choices]: &Others,
+        [names, notes, validations]: &Others,
         workbook: &mut Workbook,
     ) -> Vec<Change> {
         let mut changes = Vec::new();
@@ -137,10 +137,10 @@ impl Touched {
             // A new sheet may have notes that came before it.
             notes::read(txn, notes, workbook);
         }
-        if self.choices {
-            validation::read(txn, choices, workbook);
+        if self.validations {
+            validation::read(txn, validations, workbook);
         }
-        if self.notes || self.choices {
+        if self.notes || self.validations {
             changes.push(Change::Notes);
         }
         for (id, touched) in self.by_sheet {

@@ -45,8 +45,8 @@ impl Workbook {
             if let Some(notes) = txn.get_map(super::NOTES) {
                 notes::read(txn, &notes, &mut workbook);
             }
-            if let Some(choices) = txn.get_map(super::CHOICES) {
-                validation::read(txn, &choices, &mut workbook);
+            if let Some(validations) = txn.get_map(super::VALIDATIONS) {
+                validation::read(txn, &validations, &mut workbook);
             }
             workbook
         })

@@ -49,7 +49,7 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
     for sheet in workbook.sheets() {
         seen.push(format!("sheet {} {}", sheet.id(), sheet.name()));
         for axis in [Axis::Row, Axis::Col] {
-            let lines = sheet.lines(axis);
+            let lines = sheet.dimension(axis);
             let shown = (0..SEEN).filter_map(|position| lines.at(position));
             let shown: Vec<_> = shown.map(|line| lines.id(line)).collect();
             seen.push(format!("{axis:?} {} {} {:?}", lines.len(), shown.join(" "), lines.groups()));
@@ -76,7 +76,7 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
             (filter.place(sheet), filter.conditions.into_iter().map(col).collect::<BTreeMap<_, _>>())
         };
         seen.push(format!("{:?}", sheet.shared_filter().map(filter)));
-        seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.lines(axis).frozen())));
+        seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.dimension(axis).frozen())));
     }
     seen.push(format!("{:?}", workbook.names().collect::<Vec<_>>()));
     let list = |(id, list): (&String, &validation::DataValidation)| {
@@ -84,7 +84,7 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
             formula::referred(&list.cells, workbook).map(|(sheet, range)| (sheet.id().clone(), range));
         format!("{id} {place:?} {} {}", workbook.typed_validation(FIRST_SHEET, list), list.strict)
     };
-    seen.push(format!("{:?}", workbook.choices.iter().map(list).collect::<Vec<_>>()));
+    seen.push(format!("{:?}", workbook.validations.iter().map(list).collect::<Vec<_>>()));
     seen
 }
 

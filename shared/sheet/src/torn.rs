@@ -37,7 +37,9 @@ impl NewOrder {
     /// Records new entries, before the workbook follows them. New lines alone begin no new order.
     pub(super) fn record(known: &mut Option<NewOrder>, workbook: &Workbook, placed: Vec<Placed>) {
         let has_old_lines = |(sheet, axis, ids): &Placed| {
-            workbook.sheet(sheet).is_some_and(|it| ids.iter().any(|id| it.lines(*axis).line(id).is_some()))
+            workbook
+                .sheet(sheet)
+                .is_some_and(|it| ids.iter().any(|id| it.dimension(*axis).line(id).is_some()))
         };
         if known.is_none() && placed.iter().any(has_old_lines) {
             *known = Some(NewOrder { before: workbook.clone(), placed: BTreeMap::new(), waited: 0 });
@@ -57,7 +59,7 @@ impl NewOrder {
     /// Returns the sheets in which some lines have two entries now.
     pub(super) fn repeating<'a>(&'a self, now: &'a Workbook) -> impl Iterator<Item = &'a SheetId> {
         self.placed.keys().filter(move |id| {
-            let has = |of: &Workbook, axis| of.sheet(id).is_some_and(|it| it.lines(axis).has_repeated());
+            let has = |of: &Workbook, axis| of.sheet(id).is_some_and(|it| it.dimension(axis).has_repeated());
             AXES.into_iter().any(|axis| has(now, axis) && !has(&self.before, axis))
         })
     }
@@ -81,7 +83,7 @@ impl NewOrder {
             let sheets = self.before.sheet(id).zip(now.sheet(id));
             AXES.into_iter().zip(placed).filter_map(move |(axis, placed)| {
                 let (before, now) = sheets?;
-                Move::find(id, axis, before.lines(axis), now.lines(axis), placed)
+                Move::find(id, axis, before.dimension(axis), now.dimension(axis), placed)
             })
         });
         let moves: Vec<Move<'_>> = moves.collect();

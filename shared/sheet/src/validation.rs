@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use shared::limits::{CHOICES_BYTES_MAX, CHOICES_MAX};
+use shared::limits::{VALIDATION_BYTES_MAX, VALIDATIONS_MAX};
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
 use super::range::Position;
@@ -64,23 +64,23 @@ impl DataValidation {
 impl Workbook {
     /// Returns true if any cell has a drop-down list.
     pub fn has_validations(&self) -> bool {
-        !self.choices.is_empty()
+        !self.validations.is_empty()
     }
 
     /// Returns the list of a cell. `None` if the cell takes everything.
     pub fn validation_at(&self, sheet: &str, at: Position) -> Option<&DataValidation> {
-        let holds = |choices: &&DataValidation| {
-            let place = formula::referred(&choices.cells, self);
+        let holds = |validations: &&DataValidation| {
+            let place = formula::referred(&validations.cells, self);
             place.is_some_and(|(other, range)| **other.id() == *sheet && range.contains((at.row, at.col)))
         };
-        let latest = self.choices.iter().filter(|(_, choices)| holds(choices));
-        let (_, choices) = latest.max_by_key(|(id, choices)| (choices.order, *id))?;
-        (choices.source != Source::Words(Vec::new())).then_some(choices)
+        let latest = self.validations.iter().filter(|(_, validations)| holds(validations));
+        let (_, validations) = latest.max_by_key(|(id, validations)| (validations.order, *id))?;
+        (validations.source != Source::Words(Vec::new())).then_some(validations)
     }
 
     /// Returns the list as people type it: words with commas, or cells.
-    pub fn typed_validation(&self, sheet: &str, choices: &DataValidation) -> String {
-        match &choices.source {
+    pub fn typed_validation(&self, sheet: &str, validations: &DataValidation) -> String {
+        match &validations.source {
             Source::Words(words) => words.join(", "),
             Source::Cells(stored) => formula::show(stored, self, Some(sheet)),
         }
@@ -88,13 +88,13 @@ impl Workbook {
 }
 
 /// Reads all lists. Malformed ones are ignored.
-pub(super) fn read<T: ReadTxn>(txn: &T, choices: &MapRef, workbook: &mut Workbook) {
+pub(super) fn read<T: ReadTxn>(txn: &T, validations: &MapRef, workbook: &mut Workbook) {
     let list = |(id, value): (&str, Out)| match value {
-        Out::Any(Any::String(json)) if json.len() <= CHOICES_BYTES_MAX => {
+        Out::Any(Any::String(json)) if json.len() <= VALIDATION_BYTES_MAX => {
             Some((id.to_owned(), serde_json::from_str(&json).ok()?))
         }
         _ => None,
     };
-    let known: BTreeMap<String, DataValidation> = choices.iter(txn).filter_map(list).collect();
-    workbook.choices = known.into_iter().take(CHOICES_MAX).collect();
+    let known: BTreeMap<String, DataValidation> = validations.iter(txn).filter_map(list).collect();
+    workbook.validations = known.into_iter().take(VALIDATIONS_MAX).collect();
 }

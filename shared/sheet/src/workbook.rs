@@ -33,7 +33,7 @@ pub struct Workbook {
     /// Names for formulas, sorted by name, with formulas in stored form.
     pub(super) names: BTreeMap<String, String>,
     /// Lists from which people choose the content of cells, by their ids.
-    pub(super) choices: BTreeMap<String, DataValidation>,
+    pub(super) validations: BTreeMap<String, DataValidation>,
     /// Input context of this window. It is not part of the document.
     input_context: InputContext,
 }
@@ -231,7 +231,7 @@ impl Sheet {
     }
 
     /// Returns its rows or its columns.
-    pub fn lines(&self, axis: Axis) -> &Dimension {
+    pub fn dimension(&self, axis: Axis) -> &Dimension {
         match axis {
             Axis::Row => &self.rows,
             Axis::Col => &self.cols,

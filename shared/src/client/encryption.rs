@@ -7,7 +7,7 @@ use crate::rt::task;
 use crate::rt::tls::pem::{Authorities, BadPem, Identity};
 use crate::rt::tls::{ClientTls, ServerNames};
 
-/// Whom a client believes, and what it shows. The parameters have the names of redis-py.
+/// The certificates that a client trusts and shows. The parameters have the names of redis-py.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Encryption {
     /// `ssl_ca_certs`: certificates of the authorities that sign servers. `None` means those of the system.

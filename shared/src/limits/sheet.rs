@@ -97,10 +97,10 @@ pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 pub const NOTES_MAX: usize = 20_000;
 
 /// Longest list from which people choose the content of a cell, bytes of JSON.
-pub const CHOICES_BYTES_MAX: usize = 16 * 1024;
+pub const VALIDATION_BYTES_MAX: usize = 16 * 1024;
 
 /// Most such lists in a document.
-pub const CHOICES_MAX: usize = 500;
+pub const VALIDATIONS_MAX: usize = 500;
 
 /// Most charts of a sheet.
 pub const SHEET_CHARTS_MAX: usize = 100;

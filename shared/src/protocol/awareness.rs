@@ -54,7 +54,7 @@ pub enum BadAwareness {
     #[error("malformed awareness update: {0}")]
     Encoding(#[from] BadEncoding),
     /// The update has more clients than a document may have.
-    #[error("an awareness update speaks for at most {AWARENESS_CLIENTS_MAX} clients")]
+    #[error("an awareness update can name at most {AWARENESS_CLIENTS_MAX} clients")]
     TooManyClients,
     /// There are more bytes after the end of the update.
     #[error("{0} bytes follow after the awareness update")]

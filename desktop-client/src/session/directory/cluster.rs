@@ -10,9 +10,9 @@ use shared::rt::time::{Duration, now_ms, timeout};
 use tokio::sync::OnceCell;
 
 use super::{DirectoryError, Entry, Listing};
+use crate::session::connection::cluster::config;
+use crate::session::connection::control::deletion;
 use crate::session::limits::{DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX};
-use crate::session::link::cluster::config;
-use crate::session::link::control::deletion;
 
 /// The list in the cluster at `url`.
 #[derive(Debug)]

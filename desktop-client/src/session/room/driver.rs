@@ -18,10 +18,10 @@ use tokio::sync::mpsc;
 
 use super::{EditRefused, FromServer, Room, ToServer};
 use crate::session::backoff::Backoff;
+use crate::session::connection::{self, Connection, ConnectionError};
 use crate::session::directory::{Directory, DirectoryError};
 use crate::session::journal::{Folder, Journal};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
-use crate::session::link::{self, Link, LinkError};
 use crate::session::mailbox::{Mailbox, OpeningId};
 use crate::session::notice::Notice;
 use crate::session::person::Person;
@@ -30,7 +30,7 @@ use crate::session::server::Server;
 /// Longest time between two ticks of a room.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Most messages of a link in one step.
+/// Most messages of a connection in one step.
 const MESSAGES_MAX: usize = 256;
 
 /// Commands of the window to a room.
@@ -82,7 +82,7 @@ pub struct RoomContext {
     pub started: Instant,
 }
 
-type Attempt = Pin<Box<dyn Future<Output = Result<Link, LinkError>> + Send>>;
+type Attempt = Pin<Box<dyn Future<Output = Result<Connection, ConnectionError>> + Send>>;
 
 /// The driver of one room.
 pub struct Driver {
@@ -92,7 +92,7 @@ pub struct Driver {
     journal: Option<Journal>,
     commands: mpsc::Receiver<RoomCommand>,
     to_server: Option<mpsc::Sender<ToServer>>,
-    link: Option<Link>,
+    connection: Option<Connection>,
     link_since: Option<Instant>,
     attempt: Option<Attempt>,
     attempt_at: Instant,
@@ -110,9 +110,9 @@ pub struct Driver {
 enum Event {
     Command(RoomCommand),
     Received(Vec<FromServer>),
-    /// True if the link takes another message, false if it is gone.
+    /// True if the connection takes another message, false if it is gone.
     LinkTakes(bool),
-    Attempted(Result<Link, LinkError>),
+    Attempted(Result<Connection, ConnectionError>),
     Nothing,
 }
 
@@ -145,7 +145,7 @@ impl Driver {
             journal,
             commands,
             to_server: None,
-            link: None,
+            connection: None,
             link_since: None,
             attempt: None,
             attempt_at: now,
@@ -169,7 +169,8 @@ impl Driver {
         while let ControlFlow::Continue(()) = self.step().await {
             self.tell_window();
             // Without the right to write, edits stay in the journal.
-            let has_sent = self.room.pending().is_empty() || self.link.is_some() && !self.room.may_write();
+            let has_sent =
+                self.room.pending().is_empty() || self.connection.is_some() && !self.room.may_write();
             if self.gone || self.draining && has_sent {
                 break;
             }
@@ -178,7 +179,7 @@ impl Driver {
     }
 
     async fn step(&mut self) -> ControlFlow<()> {
-        if self.link.is_none() && self.attempt.is_none() && Instant::now() >= self.attempt_at {
+        if self.connection.is_none() && self.attempt.is_none() && Instant::now() >= self.attempt_at {
             let (server, directory) = (self.context.server.clone(), Arc::clone(&self.context.directory));
             self.attempt = Some(Box::pin(attempt(server, directory, self.opening.clone())));
         }
@@ -186,7 +187,7 @@ impl Driver {
         let occurred = tokio::select! {
             biased;
             command = self.commands.recv() => Event::Command(command.unwrap_or(RoomCommand::Stop)),
-            messages = next_received(&mut self.link) => Event::Received(messages),
+            messages = next_received(&mut self.connection) => Event::Received(messages),
             takes = takes_more(&self.to_server), if has_message => Event::LinkTakes(takes),
             made = attempted(&mut self.attempt) => Event::Attempted(made),
             () = sleep_until(wake) => Event::Nothing,
@@ -288,10 +289,10 @@ impl Driver {
     }
 
     fn link_lost(&mut self) {
-        self.link = None;
+        self.connection = None;
         self.to_server = None;
-        // A server that refuses edits still accepts each new link at first. So only a link that held is a
-        // good sign.
+        // A server that refuses edits still accepts each new connection at first. So only a connection that
+        // held is a good sign.
         if self.link_since.take().is_some_and(|since| self.backoff.held(since.elapsed())) {
             self.refused = None;
         }
@@ -309,29 +310,29 @@ impl Driver {
         }
     }
 
-    fn attempted(&mut self, made: Result<Link, LinkError>) {
+    fn attempted(&mut self, made: Result<Connection, ConnectionError>) {
         self.attempt = None;
         match made {
-            Ok(link) => {
+            Ok(connection) => {
                 self.opening.make = false;
-                self.room.link_up(link.access.clone());
-                self.to_server = Some(link.to_server.clone());
-                self.link = Some(link);
+                self.room.link_up(connection.access.clone());
+                self.to_server = Some(connection.to_server.clone());
+                self.connection = Some(connection);
                 self.link_since = Some(Instant::now());
             }
             Err(error) => {
-                tracing::info!(%error, "no link");
+                tracing::info!(%error, "no connection");
                 // An attempt that got no answer has waited long enough.
                 self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_wait());
                 self.room.link_down(self.now_ms());
                 match error {
-                    LinkError::Unreachable(_) => self.room.set_trouble(None),
-                    LinkError::Refused(why) => self.room.set_trouble(Some(why)),
-                    LinkError::Barred(why) => {
+                    ConnectionError::Unreachable(_) => self.room.set_trouble(None),
+                    ConnectionError::Refused(why) => self.room.set_trouble(Some(why)),
+                    ConnectionError::Barred(why) => {
                         self.room.barred(why);
                         self.attempt_at = Instant::now() + REFUSED_WAIT;
                     }
-                    LinkError::OtherKind(kind) => self.other_kind(kind),
+                    ConnectionError::OtherKind(kind) => self.other_kind(kind),
                 }
             }
         }
@@ -357,8 +358,8 @@ impl Driver {
         self.context.mailbox.post(|batch| batch.created = Some(created));
     }
 
-    /// Tells the person that the server closed the link because it refuses a message. Without unsaved changes
-    /// the message was not about the person's edits, so nothing is shown.
+    /// Tells the person that the server closed the connection because it refuses a message. Without unsaved
+    /// changes the message was not about the person's edits, so nothing is shown.
     fn change_refused(&mut self, why: &str) {
         if !self.room.pending().is_empty() {
             self.notify_once(why.to_owned(), format!("The server refuses this change: {why}"));
@@ -404,7 +405,7 @@ impl Driver {
     fn wake_at(&self) -> Instant {
         let now = Instant::now();
         let mut wake = now + TICK;
-        if self.link.is_none() && self.attempt.is_none() {
+        if self.connection.is_none() && self.attempt.is_none() {
             wake = wake.min(self.attempt_at);
         }
         if let Some(at) = self.room.next_message_at_ms().filter(|_| self.to_server.is_some()) {
@@ -467,8 +468,8 @@ impl Driver {
         if let Some(to_server) = self.to_server.take() {
             let _ = to_server.try_send(farewell);
         }
-        if let Some(link) = self.link.take() {
-            link.close().await;
+        if let Some(connection) = self.connection.take() {
+            connection.close().await;
         }
         if self.copy_at.is_some() {
             self.write_copy();
@@ -482,29 +483,33 @@ impl Driver {
 }
 
 /// Creates the document if that is wanted, and connects it.
-async fn attempt(server: Server, directory: Arc<Directory>, opening: Opening) -> Result<Link, LinkError> {
+async fn attempt(
+    server: Server,
+    directory: Arc<Directory>,
+    opening: Opening,
+) -> Result<Connection, ConnectionError> {
     let Opening { document, kind, make, id, .. } = opening;
     if id == 0 {
         // The journal only has the kind that its window expected. The server knows the real one.
         match directory.kind(&document).await {
-            Ok(Some(found)) if found != kind => return Err(LinkError::OtherKind(found)),
+            Ok(Some(found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
-            Err(error) => return Err(LinkError::Unreachable(error.to_string())),
+            Err(error) => return Err(ConnectionError::Unreachable(error.to_string())),
         }
     }
     if make {
         let made = directory.create(Some(document.clone()), kind, document.as_str()).await;
         match made {
-            Ok((_, found)) if found != kind => return Err(LinkError::OtherKind(found)),
+            Ok((_, found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
             Err(DirectoryError::Unreachable) => {
-                return Err(LinkError::Unreachable("the server does not answer".into()));
+                return Err(ConnectionError::Unreachable("the server does not answer".into()));
             }
-            Err(DirectoryError::Refused(why)) => return Err(LinkError::Refused(why)),
-            Err(DirectoryError::Barred(why)) => return Err(LinkError::Barred(why)),
+            Err(DirectoryError::Refused(why)) => return Err(ConnectionError::Refused(why)),
+            Err(DirectoryError::Barred(why)) => return Err(ConnectionError::Barred(why)),
         }
     }
-    link::connect(server, document, kind).await
+    connection::connect(server, document, kind).await
 }
 
 /// A new Yjs client id. It is random with 53 bits, so nobody had it before.
@@ -512,15 +517,16 @@ pub fn random_client() -> ClientId {
     random_u64() % FIRST_RESERVED_CLIENT
 }
 
-/// The next messages of the link. The list is empty if the link is gone. Without a link this waits forever.
-async fn next_received(link: &mut Option<Link>) -> Vec<FromServer> {
-    let Some(link) = link else { return std::future::pending().await };
+/// The next messages of the connection. The list is empty if the connection is gone. Without a connection
+/// this waits forever.
+async fn next_received(connection: &mut Option<Connection>) -> Vec<FromServer> {
+    let Some(connection) = connection else { return std::future::pending().await };
     let mut messages = Vec::new();
-    link.from_server.recv_many(&mut messages, MESSAGES_MAX).await;
+    connection.from_server.recv_many(&mut messages, MESSAGES_MAX).await;
     messages
 }
 
-/// Waits until the link takes another message. Returns false if the link is gone.
+/// Waits until the connection takes another message. Returns false if the connection is gone.
 async fn takes_more(to_server: &Option<mpsc::Sender<ToServer>>) -> bool {
     match to_server {
         Some(to_server) => to_server.reserve().await.is_ok(),
@@ -528,7 +534,7 @@ async fn takes_more(to_server: &Option<mpsc::Sender<ToServer>>) -> bool {
     }
 }
 
-async fn attempted(attempt: &mut Option<Attempt>) -> Result<Link, LinkError> {
+async fn attempted(attempt: &mut Option<Attempt>) -> Result<Connection, ConnectionError> {
     match attempt {
         Some(attempt) => attempt.await,
         None => std::future::pending().await,

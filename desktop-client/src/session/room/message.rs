@@ -1,15 +1,15 @@
-//! Messages between a room and its link. They are the same for every kind of link.
+//! Messages between a room and its connection. They are the same for every kind of connection.
 
 use bytes::Bytes;
 use rustidocs_document::people::Access;
 use shared::protocol::StateVector;
 
-/// Messages from the room to the server, through the link.
+/// Messages from the room to the server, through the connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ToServer {
     /// Asks for everything that is not in this state vector.
     Ask(StateVector),
-    /// An edit of this window. When it is *saved*, the link answers with [`FromServer::Saved`] and its
+    /// An edit of this window. When it is *saved*, the connection answers with [`FromServer::Saved`] and its
     /// number, or a later one.
     Update {
         /// Number of the last edit in the update.
@@ -23,7 +23,7 @@ pub enum ToServer {
     Presence(Bytes),
 }
 
-/// Messages from the server to the room, through the link.
+/// Messages from the server to the room, through the connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FromServer {
     /// An edit of others: one Yjs v1 update.
@@ -42,9 +42,9 @@ pub enum FromServer {
     Access(Access),
     /// The document was deleted for everybody.
     Deleted,
-    /// The server closes the link because it refuses a message. The text is the server's reason.
+    /// The server closes the connection because it refuses a message. The text is the server's reason.
     Refused(String),
-    /// The server closes the link because the person may not do this, or may not be here any more. The text
-    /// is the server's reason.
+    /// The server closes the connection because the person may not do this, or may not be here any more. The
+    /// text is the server's reason.
     Barred(String),
 }

@@ -1,14 +1,14 @@
-//! One open document between its page and its link. A room is a state machine without sockets, files and
-//! clocks.
+//! One open document between its page and its connection. A room is a state machine without sockets, files
+//! and clocks.
 //!
 //! The page hands its edits to the room. The room numbers them, keeps them until they are *saved*, and sends
-//! them to the link. Edits of others are first applied to the room's own copy of the document, which refuses
-//! hostile updates. Only then does the page get them. Times are milliseconds of one clock that never goes
-//! back.
+//! them to the connection. Edits of others are first applied to the room's own copy of the document, which
+//! refuses hostile updates. Only then does the page get them. Times are milliseconds of one clock that never
+//! goes back.
 //!
 //! # Layout
 //!
-//! - [`message`]: messages between a room and its link.
+//! - [`message`]: messages between a room and its connection.
 //! - [`driver`]: the room's sockets, files and clocks.
 //! - `other_roots`: data beside the text or the sheets.
 
@@ -37,7 +37,7 @@ mod other_roots;
 
 pub use message::{FromServer, ToServer};
 
-/// Most answers that wait for the link. Further questions of peers are dropped.
+/// Most answers that wait for the connection. Further questions of peers are dropped.
 const ANSWERS_MAX: usize = 4;
 
 /// The state machine of one document.
@@ -51,7 +51,7 @@ pub struct Room {
     access: Access,
     /// The reason why the last attempt to connect was refused.
     trouble: Option<String>,
-    link: Option<LinkState>,
+    connected: Option<Connected>,
     /// True if the server refuses the pending edits.
     refused: bool,
     kept: bool,
@@ -60,9 +60,9 @@ pub struct Room {
     ready: bool,
 }
 
-/// State of the current link.
+/// State of the current connection.
 #[derive(Debug, Default)]
-struct LinkState {
+struct Connected {
     asked: bool,
     /// True if the server has already asked for what it lacks.
     questioned: bool,
@@ -95,7 +95,7 @@ impl Room {
             connection: Connection::Connecting,
             access: Access::of_everybody(),
             trouble: None,
-            link: None,
+            connected: None,
             refused: false,
             kept: true,
             foreign: Vec::new(),
@@ -171,18 +171,18 @@ impl Room {
     pub fn set_access(&mut self, access: Access) {
         self.access = access;
         if !self.may_write()
-            && let Some(link) = &mut self.link
+            && let Some(connected) = &mut self.connected
         {
-            link.answers.clear();
+            connected.answers.clear();
         }
     }
 
-    /// Begins to use a new link. All unsaved edits are sent again on it, in a few messages.
+    /// Begins to use a new connection. All unsaved edits are sent again on it, in a few messages.
     pub fn link_up(&mut self, access: Access) {
         self.pending.merge();
         self.presence.asked();
         self.trouble = None;
-        self.link = Some(LinkState::default());
+        self.connected = Some(Connected::default());
         self.set_access(access);
     }
 
@@ -192,7 +192,7 @@ impl Room {
         self.set_access(Access { role: Role::Read, links: false, ..self.access.clone() });
     }
 
-    /// Records the reason why there is no link, as a sentence. `None` means that the server is away.
+    /// Records the reason why there is no connection, as a sentence. `None` means that the server is away.
     pub fn set_trouble(&mut self, why: Option<String>) {
         // Who has no right has none while the server is away, too.
         if why.is_some() || self.may_write() {
@@ -200,21 +200,21 @@ impl Room {
         }
     }
 
-    /// Records that the link is gone, or could not be made.
+    /// Records that the connection is gone, or could not be made.
     pub fn link_down(&mut self, now_ms: u64) {
-        self.link = None;
+        self.connected = None;
         self.connection = Connection::Offline;
         self.ready = true;
         self.presence.lost(now_ms);
     }
 
-    /// Takes a message of the link. Returns the number up to which edits are saved, if that is new.
+    /// Takes a message of the connection. Returns the number up to which edits are saved, if that is new.
     pub fn received(&mut self, message: FromServer, now_ms: u64) -> Option<u64> {
         match message {
             FromServer::Update(update) => self.foreign_update(update),
             FromServer::Synced => {
-                if let Some(link) = &mut self.link {
-                    link.synced = true;
+                if let Some(connected) = &mut self.connected {
+                    connected.synced = true;
                     self.connection = Connection::Online;
                     self.ready = true;
                     self.saving.answered(!self.pending.is_empty(), now_ms);
@@ -251,32 +251,33 @@ impl Room {
         self.presence.tick(now_ms);
     }
 
-    /// Time of the next message to the link: 0 means at once, `None` means that there is nothing to send.
+    /// Time of the next message to the connection: 0 means at once, `None` means that there is nothing to
+    /// send.
     pub fn next_message_at_ms(&self) -> Option<u64> {
-        let link = self.link.as_ref()?;
-        let has_edit = self.may_write() && self.pending.after(link.sent).next().is_some();
-        if !link.asked || !link.answers.is_empty() || has_edit {
+        let connected = self.connected.as_ref()?;
+        let has_edit = self.may_write() && self.pending.after(connected.sent).next().is_some();
+        if !connected.asked || !connected.answers.is_empty() || has_edit {
             return Some(0);
         }
         self.presence.due_ms()
     }
 
-    /// The next message to the link.
+    /// The next message to the connection.
     pub fn next_message(&mut self, now_ms: u64) -> Option<ToServer> {
         let may_write = self.may_write();
-        let link = self.link.as_mut()?;
-        if !link.asked {
-            link.asked = true;
+        let connected = self.connected.as_mut()?;
+        if !connected.asked {
+            connected.asked = true;
             return Some(ToServer::Ask(self.document.state_vector()));
         }
         if let Some(message) = self.presence.message(now_ms) {
             return Some(ToServer::Presence(message.into()));
         }
-        if let Some(answer) = link.answers.pop_front() {
+        if let Some(answer) = connected.answers.pop_front() {
             return Some(ToServer::Answer(answer));
         }
-        let edit = self.pending.after(link.sent).next().filter(|_| may_write)?;
-        link.sent = edit.last;
+        let edit = self.pending.after(connected.sent).next().filter(|_| may_write)?;
+        connected.sent = edit.last;
         Some(ToServer::Update { number: edit.last, update: edit.update.clone() })
     }
 
@@ -355,8 +356,8 @@ impl Room {
                 // The update builds on one that is missing here. So the room asks again for everything that
                 // it lacks.
                 self.foreign.push(update);
-                if let Some(link) = &mut self.link {
-                    link.asked = false;
+                if let Some(connected) = &mut self.connected {
+                    connected.asked = false;
                 }
             }
             Err(error) => tracing::warn!(%error, "an update of somebody else was refused"),
@@ -369,10 +370,10 @@ impl Room {
         if !self.may_write() {
             return;
         }
-        let Some(link) = &mut self.link else { return };
-        // The server asks for the first time when the link begins. Then the pending edits are on their way
-        // already. It asks again if an update did not fit and was not taken.
-        let is_first = !std::mem::replace(&mut link.questioned, true);
+        let Some(connected) = &mut self.connected else { return };
+        // The server asks for the first time when the connection begins. Then the pending edits are on their
+        // way already. It asks again if an update did not fit and was not taken.
+        let is_first = !std::mem::replace(&mut connected.questioned, true);
         if is_first && !self.lacks_more_than_pending(known) {
             return;
         }
@@ -382,8 +383,10 @@ impl Room {
             return;
         }
         let Ok(answer) = self.document.encode_since(known) else { return };
-        if let Some(link) = self.link.as_mut().filter(|link| link.answers.len() < ANSWERS_MAX) {
-            link.answers.push_back(answer.into());
+        if let Some(connected) =
+            self.connected.as_mut().filter(|connected| connected.answers.len() < ANSWERS_MAX)
+        {
+            connected.answers.push_back(answer.into());
         }
     }
 

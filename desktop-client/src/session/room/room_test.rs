@@ -54,7 +54,7 @@ fn a_fresh_link_asks_greets_and_says_everything_that_is_not_saved() {
     let (mut room, mut ana) = (room(), Typist::new(PAGE));
     room.edited(ana.types(0, "ab"), 0).unwrap();
     room.edited(ana.deletes(0, 1), 0).unwrap();
-    assert_eq!(sent(&mut room, 0), [], "without a link nothing is said");
+    assert_eq!(sent(&mut room, 0), [], "without a connection nothing is said");
     room.link_up(Access::of_everybody());
     let first = sent(&mut room, 0);
     assert!(matches!(first[0], ToServer::Ask(_)) && matches!(first[1], ToServer::Presence(_)));
@@ -186,7 +186,7 @@ enum Step {
     Delete(usize),
     Connect,
     Cut,
-    /// The link carries this many messages.
+    /// The connection carries this many messages.
     Talk(usize),
 }
 
@@ -201,7 +201,7 @@ fn step() -> impl Strategy<Value = (usize, Step)> {
     (0usize..2, step)
 }
 
-/// A window: its page, its room, and the numbers of the edits that went out on its link, in order.
+/// A window: its page, its room, and the numbers of the edits that went out on its connection, in order.
 struct Window {
     page: Typist,
     room: Room,
@@ -212,8 +212,8 @@ struct Window {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
-    /// Two windows and a server, with links that break at any message. In the end all show the same text.
-    /// *Saved* was never said about an edit that the server does not have.
+    /// Two windows and a server, with connections that break at any message. In the end all show the same
+    /// text. *Saved* was never said about an edit that the server does not have.
     #[test]
     fn whatever_breaks_all_merge_and_saved_is_true(steps in prop::collection::vec(step(), 1..120)) {
         let mut server = Typist::new(77);

@@ -34,7 +34,7 @@ impl Binding {
         let Selection { active, extent } = selection;
         self.with_sheet(|_, sheet| {
             let ids = |axis: Axis, one: usize, other: usize| {
-                let all = sheet.lines(axis);
+                let all = sheet.dimension(axis);
                 (one.abs_diff(other) + 1 < all.len()).then_some([all.at(one)?, all.at(other)?])
             };
             let (rows, cols) =
@@ -49,7 +49,7 @@ impl Binding {
         let Selection { active, extent } = before.selection;
         let moved = self.with_sheet(|_, sheet| {
             let places = |axis: Axis, ids: Option<[DimensionKey; 2]>| {
-                let [one, other] = ids?.map(|id| sheet.lines(axis).position(id));
+                let [one, other] = ids?.map(|id| sheet.dimension(axis).position(id));
                 one.zip(other)
             };
             let rows = places(Axis::Row, before.rows).unwrap_or((active.row, extent.row));

@@ -38,7 +38,7 @@ impl Binding {
     /// Columns if whole columns are selected, else rows.
     pub(super) fn selected_axis(&self) -> Axis {
         let selection = self.selection();
-        let is_whole = |axis: Axis| DimensionRange::selected(axis, &selection).count == axis.lines();
+        let is_whole = |axis: Axis| DimensionRange::selected(axis, &selection).count == axis.count();
         if is_whole(Axis::Row) && !is_whole(Axis::Col) { Axis::Col } else { Axis::Row }
     }
 
@@ -59,7 +59,7 @@ impl Binding {
     /// The groups of rows and of columns that the grid shows.
     pub(super) fn groups(&self) -> [Vec<Group>; 2] {
         let groups = self.with_sheet(|_, sheet| {
-            [Axis::Row, Axis::Col].map(|axis| sheet.lines(axis).shown_groups().collect())
+            [Axis::Row, Axis::Col].map(|axis| sheet.dimension(axis).shown_groups().collect())
         });
         groups.unwrap_or_default()
     }

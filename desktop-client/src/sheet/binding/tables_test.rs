@@ -100,7 +100,7 @@ fn a_sum_that_a_sort_of_somebody_else_has_torn_is_named() {
         fixture.hears();
         assert_eq!(
             fixture.told(),
-            ["Somebody sorted or moved lines at the same time. Check the ranges in B6."]
+            ["Somebody sorted or moved rows or columns at the same time. Check the ranges in B6."]
         );
     });
 }

@@ -30,7 +30,7 @@ const READ_PAUSE: Duration = Duration::from_secs(3);
 /// Time limit of one read.
 const READ_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Where keys are published, and which of their tokens are meant for this service.
+/// The source of published keys, and the claims that their tokens must have.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JwksSettings {
     /// The file or address.

@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 pub struct Event {
     /// The id after which a program can resume.
     id: String,
-    /// Who made the change. It is `null` if that is not known, or if there were several.
+    /// The author of the change. It is `null` if that is not known, or if there were several.
     #[schema(required)]
     author: Option<Author>,
     #[serde(flatten)]

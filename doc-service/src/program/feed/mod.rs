@@ -1,7 +1,8 @@
 //! The events of a document: first its content, then each change with its author (`docs/API.md`).
 //!
-//! One task for each followed document holds a replica that only reads. It hears the edits in the order of the
-//! channel, and writes each event once for all followers. A follower that reads too slowly is closed alone.
+//! One task for each followed document holds a replica that only reads. It hears the edits in the order of
+//! the channel, and writes each event once for all followers. A follower that reads too slowly is closed
+//! alone.
 //!
 //! # Layout
 //!

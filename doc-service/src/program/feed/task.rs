@@ -171,7 +171,7 @@ impl Feed {
         work: impl FnOnce(&mut Followed) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, CloseReason> {
         let again = |why: &dyn std::fmt::Display| CloseReason::ClusterAway(why.to_string());
-        let mut followed = self.followed.take().ok_or_else(|| again(&"the document is loaded anew"))?;
+        let mut followed = self.followed.take().ok_or_else(|| again(&"the document is being reloaded"))?;
         let worked = task::spawn_blocking(move || (work(&mut followed), followed)).await;
         let (result, followed) = worked.map_err(|panicked| again(&panicked))?;
         self.followed = Some(followed);

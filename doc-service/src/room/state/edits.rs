@@ -99,7 +99,7 @@ impl Room {
             gap.untaken.merge(untaken);
             // One answer must be able to bring all missing edits.
             if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
-                let why = "what builds on unknown edits speaks for too many clients";
+                let why = "the edits that build on unknown ones name too many clients";
                 self.participants.close(from, CloseReason::Refused(why.into()));
             }
             return;
@@ -157,7 +157,7 @@ impl Room {
         let (weight, inserts) = Update::measure(&edit.update).unwrap_or_default();
         let growth = weight.growth() + edit.weight_behind + begun;
         let reason = if self.document.is_broken() {
-            CloseReason::ClusterAway("the document is loaded anew".into())
+            CloseReason::ClusterAway("the document is being reloaded".into())
         } else {
             match self.size.admit(growth, inserts.is_empty(), now) {
                 // Whoever brings nothing new may stay in a full document.

@@ -3,11 +3,11 @@
 import { documentPath } from '../address'
 import { type DocumentInfo, request, requestText } from '../api'
 import { save, saveFile } from '../files'
+import { messages } from '../messages'
 import type { Role } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
-import { words } from '../words'
 
 /** Makes a document. Without an id, the service chooses one. */
 export async function create(kind: DocumentInfo['kind'], title: string, id?: string): Promise<DocumentInfo> {
@@ -25,14 +25,18 @@ export function askToDelete({ id, title }: DocumentInfo, done: () => void): void
     await request('DELETE', documentPath(id), { document: id })
     done()
   }
-  openDialog(words.deleteQuestion(title), [h('p', {}, words.deleteHint)], { label: words.delete, isDangerous: true, run })
+  openDialog(messages.deleteQuestion(title), [h('p', {}, messages.deleteHint)], {
+    label: messages.delete,
+    isDangerous: true,
+    run,
+  })
 }
 
 /** Entries of a menu that change a whole document, as far as the service allows this role to. */
 export function changes(role: Role, rename: () => void, remove: () => void): MenuItem[] {
   const items: MenuItem[] = []
-  if (role !== 'read') items.push({ label: words.rename, icon: 'write', run: rename })
-  if (role === 'admin') items.push({ label: words.delete, icon: 'trash', isDangerous: true, run: remove })
+  if (role !== 'read') items.push({ label: messages.rename, icon: 'write', run: rename })
+  if (role === 'admin') items.push({ label: messages.delete, icon: 'trash', isDangerous: true, run: remove })
   return items
 }
 
@@ -46,7 +50,7 @@ export function downloads(info: DocumentInfo): MenuItem[] {
     },
   })
   const file = (label: string, format: 'xlsx' | 'csv'): MenuItem => ({
-    label: words.downloadAs(label),
+    label: messages.downloadAs(label),
     icon: 'download',
     run: () => {
       void saveFile(info, format)
@@ -54,9 +58,9 @@ export function downloads(info: DocumentInfo): MenuItem[] {
   })
   if (info.kind === 'sheet') return [file('Excel', 'xlsx'), file('CSV', 'csv')]
   // A title such as `notes.txt` has its ending.
-  if (/\.\w+$/.test(info.title)) return [item(words.download, 'text', '')]
+  if (/\.\w+$/.test(info.title)) return [item(messages.download, 'text', '')]
   const toPage = async (source: string): Promise<string> => (await import('../text/web-page')).webPage(info.title, source)
-  return [item(words.downloadAs('Markdown'), 'text', '.md'), item(words.downloadAs('HTML'), 'text', '.html', toPage)]
+  return [item(messages.downloadAs('Markdown'), 'text', '.md'), item(messages.downloadAs('HTML'), 'text', '.html', toPage)]
 }
 
 async function download(
@@ -69,6 +73,6 @@ async function download(
     const content = await convert(await requestText(`${documentPath(id)}?format=${format}`, id))
     save(new Blob([content], { type: 'text/plain' }), title + ending)
   } catch (error) {
-    openDialog(words.notDownloaded, [h('p', {}, (error as Error).message)])
+    openDialog(messages.notDownloaded, [h('p', {}, (error as Error).message)])
   }
 }

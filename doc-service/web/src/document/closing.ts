@@ -1,10 +1,10 @@
 // Reasons why the service closed a connection.
 
-import { words } from '../words'
+import { messages } from '../messages'
 
 /** Returns a sentence if the service has no place for this person now; empty after any other close. */
 export function reasonToWait(reason: string): string {
-  return reason.startsWith('too many ') ? words.refused(reason) : ''
+  return reason.startsWith('too many ') ? messages.refused(reason) : ''
 }
 
 /** Returns the reason of a final close (codes 4400 to 4499) as sentences for the person. `reason` is the service's own text. */
@@ -12,18 +12,18 @@ export function reasonToClose(code: number, reason: string, hasUnsaved: boolean)
   const why = ((): string => {
     switch (code) {
       case 4401:
-        return words.noToken
+        return messages.noToken
       case 4403:
-        return hasUnsaved ? words.readOnlyNow : words.notAllowed
+        return hasUnsaved ? messages.readOnlyNow : messages.notAllowed
       case 4404:
-        return words.noDocument
+        return messages.noDocument
       case 4410:
-        return words.deletedByOthers
+        return messages.deletedByOthers
       case 4413:
-        return words.tooLong
+        return messages.tooLong
       default:
-        return words.refused(reason || String(code))
+        return messages.refused(reason || String(code))
     }
   })()
-  return hasUnsaved ? `${why} ${words.copyUnsaved}` : why
+  return hasUnsaved ? `${why} ${messages.copyUnsaved}` : why
 }

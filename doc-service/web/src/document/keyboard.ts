@@ -1,9 +1,9 @@
 // Gives keys to the document: those that come before it has arrived, and letters that no element takes.
 
+import { messages } from '../messages'
 import { h, isTouch } from '../ui/dom'
 import { letterOf } from '../ui/keys'
 import { heldText, hold, listen, setKeyTarget } from '../ui/type-ahead'
-import { words } from '../words'
 
 /** Elements that use letters themselves. */
 const TAKES_LETTERS = 'input, textarea, select, dialog, [contenteditable=true], [role=dialog], [role=menu]'
@@ -18,7 +18,7 @@ export class Keyboard {
   private readonly standIn = h('div', {
     class: 'unseen',
     role: 'textbox',
-    'aria-label': words.opening,
+    'aria-label': messages.opening,
     tabindex: -1,
     'data-type-ahead': 'opening',
   })

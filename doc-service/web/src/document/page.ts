@@ -3,6 +3,7 @@
 import { type Access, access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isAway, type RequestError, request } from '../api'
+import { messages } from '../messages'
 import { reachable } from '../reach'
 import { type Role, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
@@ -11,7 +12,6 @@ import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { menuButton } from '../ui/menu'
-import { words } from '../words'
 import { askToDelete, changes, create, downloads, rename } from './actions'
 import { Keyboard } from './keyboard'
 import { People } from './people'
@@ -28,10 +28,10 @@ export const NEW = 'new'
 
 /** Shows the document with this id. */
 export async function showDocument(id: string): Promise<void> {
-  const main = h('main', { class: 'document' }, h('p', { class: 'empty quiet' }, words.opening))
+  const main = h('main', { class: 'document' }, h('p', { class: 'empty quiet' }, messages.opening))
   const back = h(
     'a',
-    { class: 'plain back', href: LIST_PATH, 'aria-label': words.allDocuments, title: words.allDocuments },
+    { class: 'plain back', href: LIST_PATH, 'aria-label': messages.allDocuments, title: messages.allDocuments },
     icon('back'),
   )
   const header = h('header', { class: 'bar' }, back, h('span', { class: 'title' }, id))
@@ -49,15 +49,15 @@ export async function showDocument(id: string): Promise<void> {
   const title = titleField(info, me, keyboard)
   const share = h(
     'button',
-    { type: 'button', class: 'primary share', 'aria-label': words.share, onclick: () => openShareDialog(info, rights) },
+    { type: 'button', class: 'primary share', 'aria-label': messages.share, onclick: () => openShareDialog(info, rights) },
     icon('share'),
-    h('span', {}, words.share),
+    h('span', {}, messages.share),
   )
-  const menu = menuButton(words.moreAboutDocument, () => [
+  const menu = menuButton(messages.moreAboutDocument, () => [
     ...downloads(info),
     // A sheet prepares its paper itself.
     {
-      label: words.print,
+      label: messages.print,
       icon: 'print',
       run: () => {
         if (root.dispatchEvent(new Event('printing', { cancelable: true }))) print()
@@ -125,7 +125,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
     maxlength: 250,
     autocomplete: 'off',
     spellcheck: 'false',
-    'aria-label': words.title,
+    'aria-label': messages.title,
     readonly: !me.canWrite,
   })
   const show = (title: string): void => {
@@ -142,7 +142,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
     show(wanted)
     void rename(info, wanted).catch((error: Error) => {
       show(old)
-      openDialog(words.notRenamed, [h('p', {}, error.message)])
+      openDialog(messages.notRenamed, [h('p', {}, error.message)])
     })
   })
   field.addEventListener('keydown', event => {
@@ -166,9 +166,12 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
 }
 
 function showFailure(main: HTMLElement, id: string, error: RequestError, role: Role): void {
-  const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, words.tryAgain)
+  const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, messages.tryAgain)
   if (error.status !== 404 || role === 'read') {
-    return fill(main, h('div', { class: 'empty', role: 'alert' }, h('h1', {}, words.notOpened), h('p', {}, error.message), again))
+    return fill(
+      main,
+      h('div', { class: 'empty', role: 'alert' }, h('h1', {}, messages.notOpened), h('p', {}, error.message), again),
+    )
   }
   const problem = h('p', { class: 'error', role: 'alert', hidden: true })
   const begin = async (kind: DocumentInfo['kind']): Promise<void> => {
@@ -198,9 +201,9 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: R
     h(
       'div',
       { class: 'empty' },
-      h('h1', {}, words.nothingHere(id)),
-      h('p', {}, words.nothingHereHint),
-      h('div', { class: 'choices' }, button('text', words.newText), button('sheet', words.newSheet)),
+      h('h1', {}, messages.nothingHere(id)),
+      h('p', {}, messages.nothingHereHint),
+      h('div', { class: 'choices' }, button('text', messages.newText), button('sheet', messages.newSheet)),
       problem,
     ),
   )

@@ -1,12 +1,12 @@
 // The people in the document: discs in the header, and all names in a dialog, where this person can change
 // their own.
 
+import { messages } from '../messages'
 import { NAME_CHARS_MAX, type Person } from '../person'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { disc, showDiscs } from '../ui/discs'
 import { h } from '../ui/dom'
-import { words } from '../words'
 
 /** The button with the discs. */
 export class People {
@@ -40,14 +40,14 @@ export class People {
       autofocus: true,
     })
     const content = [
-      h('label', { class: 'field' }, words.yourName, input),
-      session.hasFixedName && h('p', { class: 'hint' }, words.nameIsFixed),
+      h('label', { class: 'field' }, messages.yourName, input),
+      session.hasFixedName && h('p', { class: 'hint' }, messages.nameIsFixed),
       others.length > 0
-        ? h('ul', { class: 'people-list', 'aria-label': words.others }, ...others)
-        : h('p', { class: 'hint' }, words.onlyYou),
+        ? h('ul', { class: 'people-list', 'aria-label': messages.others }, ...others)
+        : h('p', { class: 'hint' }, messages.onlyYou),
     ]
     const run = async (): Promise<void> => session.rename(input.value)
-    openDialog(words.people, content, session.hasFixedName ? undefined : { label: words.useName, run })
+    openDialog(messages.people, content, session.hasFixedName ? undefined : { label: messages.useName, run })
     if (!session.hasFixedName) input.select()
   }
 }

@@ -1,9 +1,9 @@
 // The state of a document in words: a line at the bottom, and a banner if something is not as usual.
 
+import { messages } from '../messages'
 import type { Status } from '../session'
 import { fill, h, say } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { words } from '../words'
 import { type Progress, Saving } from './saving'
 
 /** The state before a document has told anything. */
@@ -12,17 +12,17 @@ const AT_FIRST: Status = { connection: 'connecting', unsaved: 0, kept: true, rea
 /** Returns the words for the state of saving, and their icon. */
 export function label(status: Status, progress: Progress): [string, IconName] {
   const { connection, unsaved } = status
-  const notSaved = words.notSaved(unsaved)
+  const notSaved = messages.notSaved(unsaved)
   switch (connection) {
     case 'ended':
-      return unsaved > 0 ? [notSaved, 'warning'] : [words.disconnected, 'offline']
+      return unsaved > 0 ? [notSaved, 'warning'] : [messages.disconnected, 'offline']
     case 'offline':
-      return [unsaved > 0 ? notSaved : words.offline, 'offline']
+      return [unsaved > 0 ? notSaved : messages.offline, 'offline']
     case 'connecting':
-      return [unsaved > 0 ? notSaved : words.connecting, 'saving']
+      return [unsaved > 0 ? notSaved : messages.connecting, 'saving']
     case 'online':
-      if (progress === 'settled') return [words.allSaved, 'saved']
-      return [progress === 'late' ? notSaved : words.saving, 'saving']
+      if (progress === 'settled') return [messages.allSaved, 'saved']
+      return [progress === 'late' ? notSaved : messages.saving, 'saving']
   }
 }
 
@@ -30,8 +30,8 @@ export function label(status: Status, progress: Progress): [string, IconName] {
 export function banner({ connection, unsaved, kept, reason, notice }: Status): string {
   if (connection === 'ended') return reason
   if (connection === 'offline' && reason !== '') return reason
-  if (connection === 'offline') return kept ? words.offlineKept : words.offlineNotKept
-  return unsaved > 0 && !kept ? words.notKept : notice
+  if (connection === 'offline') return kept ? messages.offlineKept : messages.offlineNotKept
+  return unsaved > 0 && !kept ? messages.notKept : notice
 }
 
 /** Returns true if changes would be lost with the tab. */

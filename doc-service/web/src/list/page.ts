@@ -6,6 +6,7 @@ import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
+import { messages } from '../messages'
 import { reachable } from '../reach'
 import type { Role } from '../session'
 import { HAS_EDITS, keep, recall } from '../storage'
@@ -13,7 +14,6 @@ import { invitedTo, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import { Row } from './row'
 
 /** Time between two reads of the list, as in the window. */
@@ -43,8 +43,8 @@ export function showList(): void {
 class List {
   private readonly search = h('input', {
     type: 'search',
-    placeholder: words.search,
-    'aria-label': words.search,
+    placeholder: messages.search,
+    'aria-label': messages.search,
     autocomplete: 'off',
     oninput: () => this.searchSoon(),
   })
@@ -52,22 +52,22 @@ class List {
   private readonly rows = h('ul', {
     class: 'rows',
     role: 'list',
-    'aria-label': words.documents,
+    'aria-label': messages.documents,
     onkeydown: event => this.walk(event),
   })
-  private readonly note = h('div', { class: 'empty', role: 'status' }, words.opening)
+  private readonly note = h('div', { class: 'empty', role: 'status' }, messages.opening)
   private readonly trouble = h('div', { class: 'banner', role: 'alert', hidden: true })
   private readonly older = h(
     'button',
     { type: 'button', class: 'older', hidden: true, onclick: () => this.showOlder() },
-    words.showOlder,
+    messages.showOlder,
   )
   private readonly making = h(
     'div',
     { class: 'choices' },
-    h('button', { type: 'button', class: 'primary', onclick: () => this.make('text') }, icon('plus'), words.newText),
-    h('button', { type: 'button', onclick: () => this.make('sheet') }, icon('plus'), words.newSheet),
-    h('button', { type: 'button', onclick: openFile }, icon('sheet'), words.files.openFile),
+    h('button', { type: 'button', class: 'primary', onclick: () => this.make('text') }, icon('plus'), messages.newText),
+    h('button', { type: 'button', onclick: () => this.make('sheet') }, icon('plus'), messages.newSheet),
+    h('button', { type: 'button', onclick: openFile }, icon('sheet'), messages.files.openFile),
   )
 
   private readonly known = new Map<string, Row>()
@@ -82,7 +82,7 @@ class List {
   private isRefused = false
 
   start(): void {
-    document.title = words.documents
+    document.title = messages.documents
     const brand = h('span', { class: 'brand' }, 'RustiDocs')
     fill(
       document.body,
@@ -91,7 +91,7 @@ class List {
         'main',
         { class: 'list' },
         this.trouble,
-        h('div', { class: 'list-head' }, h('h1', {}, words.documents), this.making),
+        h('div', { class: 'list-head' }, h('h1', {}, messages.documents), this.making),
         this.note,
         this.rows,
         this.older,
@@ -232,9 +232,9 @@ class List {
     this.note.hidden = found > 0
     this.rows.hidden = found === 0
     if (found > 0) return
-    if (this.known.size > 0) return say(this.note, answer === undefined ? words.searching : words.nothingFound(this.wanted))
+    if (this.known.size > 0) return say(this.note, answer === undefined ? messages.searching : messages.nothingFound(this.wanted))
     if (this.note.querySelector('h2') !== null) return
-    fill(this.note, icon('text'), h('h2', {}, words.noDocuments), this.role !== 'read' && h('p', {}, words.noDocumentsHint))
+    fill(this.note, icon('text'), h('h2', {}, messages.noDocuments), this.role !== 'read' && h('p', {}, messages.noDocumentsHint))
   }
 
   private async showTrouble(error: RequestError): Promise<void> {
@@ -247,7 +247,7 @@ class List {
           void this.read()
         },
       },
-      words.tryAgain,
+      messages.tryAgain,
     )
     if (!refused) {
       this.trouble.hidden = false
@@ -260,8 +260,8 @@ class List {
     const invited = (await Promise.all(invitedTo().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
     fill(
       this.note,
-      h('h2', {}, words.noList),
-      h('p', {}, invited.length > 0 ? words.invited : words.askForLink),
+      h('h2', {}, messages.noList),
+      h('p', {}, invited.length > 0 ? messages.invited : messages.askForLink),
       h('ul', { class: 'invited' }, ...invited),
     )
   }
@@ -272,14 +272,14 @@ class List {
   }
 
   private make(kind: DocumentInfo['kind']): void {
-    const title = kind === 'text' ? words.untitledText : words.untitledSheet
+    const title = kind === 'text' ? messages.untitledText : messages.untitledSheet
     void create(kind, title)
       .then(({ id }) => {
         keep(NEW, id, 'sessionStorage')
         location.assign(pagePath(id))
       })
       .catch((error: Error) => {
-        openDialog(words.notMade, [h('p', {}, error.message)])
+        openDialog(messages.notMade, [h('p', {}, error.message)])
       })
   }
 

@@ -3,13 +3,13 @@
 import { pagePath } from '../address'
 import type { DocumentInfo } from '../api'
 import { askToDelete, changes, downloads, rename } from '../document/actions'
+import { messages } from '../messages'
 import type { Role } from '../session'
 import { askForText } from '../ui/dialog'
 import { h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
 import { ago, exactly } from '../ui/when'
-import { words } from '../words'
 
 /** A row, which stays the same element while its document changes. */
 export class Row {
@@ -28,7 +28,7 @@ export class Row {
     private readonly role: Role,
     private readonly changed: () => Promise<void>,
   ) {
-    const kind = info.kind === 'sheet' ? words.sheet : words.text
+    const kind = info.kind === 'sheet' ? messages.sheet : messages.text
     const link = h(
       'a',
       { href: pagePath(info.id) },
@@ -41,14 +41,14 @@ export class Row {
       'li',
       { class: `row is-${info.kind}` },
       link,
-      menuButton(words.moreAbout(info.title), () => this.items()),
+      menuButton(messages.moreAbout(info.title), () => this.items()),
     )
   }
 
   /** Shows the document as it is now. */
   show(info: DocumentInfo, now: number): void {
     const menu = this.element.querySelector('.more')
-    if (info.title !== this.info.title) menu?.setAttribute('aria-label', words.moreAbout(info.title))
+    if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info
     say(this.title, info.title)
     say(this.time, ago(info.modified, now))
@@ -63,7 +63,7 @@ export class Row {
       await rename(info, title)
       await changed()
     }
-    const askToRename = (): void => askForText(words.renameTitle, words.title, info.title, words.rename, done)
+    const askToRename = (): void => askForText(messages.renameTitle, messages.title, info.title, messages.rename, done)
     return [
       ...downloads(info),
       ...changes(this.role, askToRename, () =>

@@ -3,13 +3,13 @@
 import type { Access } from '../access'
 import { inPath, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
+import { messages } from '../messages'
 import type { Role } from '../session'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { onDay } from '../ui/when'
-import { words } from '../words'
 
 /** A link that somebody made. */
 interface SharedLink {
@@ -24,13 +24,13 @@ interface SharedLink {
 
 /** Opens the dialog. */
 export function openShareDialog(info: DocumentInfo, access: Access): void {
-  const title = words.shareTitle(info.title)
+  const title = messages.shareTitle(info.title)
   if (access.links) {
     openDialog(title, [new Links(info).element])
     return
   }
-  const hint = tokenFor(info.id) === null ? words.openToAll : words.onlyAdminsShare
-  openDialog(title, [copyField(words.address, location.origin + pagePath(info.id)), h('p', { class: 'hint' }, hint)])
+  const hint = tokenFor(info.id) === null ? messages.openToAll : messages.onlyAdminsShare
+  openDialog(title, [copyField(messages.address, location.origin + pagePath(info.id)), h('p', { class: 'hint' }, hint)])
 }
 
 /** The form for a new link, and the list of all links. */
@@ -38,21 +38,21 @@ class Links {
   readonly element: HTMLElement
   private readonly path: string
   private readonly made = h('div', { role: 'status' })
-  private readonly list = h('ul', { class: 'links', 'aria-label': words.links })
+  private readonly list = h('ul', { class: 'links', 'aria-label': messages.links })
   private readonly error = h('p', { class: 'error', role: 'alert', hidden: true })
   private readonly role = h(
     'select',
     {},
-    ...(['write', 'read', 'admin'] as const).map(role => h('option', { value: role }, words.roles[role])),
+    ...(['write', 'read', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
   )
 
   private readonly expires = h(
     'select',
     {},
-    ...(['7d', '30d', '1d', ''] as const).map(time => h('option', { value: time }, words.ends[time])),
+    ...(['7d', '30d', '1d', ''] as const).map(time => h('option', { value: time }, messages.ends[time])),
   )
 
-  private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: words.anybody, autocomplete: 'off' })
+  private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: messages.anybody, autocomplete: 'off' })
 
   constructor(private readonly info: DocumentInfo) {
     this.path = `/links/${inPath(info.id)}`
@@ -62,15 +62,15 @@ class Links {
       h(
         'div',
         { class: 'fields' },
-        h('label', { class: 'field' }, words.whoHasLink, this.role),
-        h('label', { class: 'field' }, words.linkEnds, this.expires),
-        h('label', { class: 'field' }, words.nameInLink, this.name),
+        h('label', { class: 'field' }, messages.whoHasLink, this.role),
+        h('label', { class: 'field' }, messages.linkEnds, this.expires),
+        h('label', { class: 'field' }, messages.nameInLink, this.name),
       ),
       h(
         'button',
         { type: 'button', class: 'primary', onclick: () => this.attempt(() => this.make()) },
         icon('link'),
-        words.makeLink,
+        messages.makeLink,
       ),
       this.made,
       this.error,
@@ -90,7 +90,11 @@ class Links {
   private async make(): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
     const link = await request<SharedLink & { address: string }>('POST', this.path, { body, document: this.info.id })
-    fill(this.made, copyField(words.address, location.origin + ROOT + link.address), h('p', { class: 'hint' }, words.onlyOnce))
+    fill(
+      this.made,
+      copyField(messages.address, location.origin + ROOT + link.address),
+      h('p', { class: 'hint' }, messages.onlyOnce),
+    )
     await this.read()
   }
 
@@ -100,18 +104,22 @@ class Links {
   }
 
   private row(link: SharedLink): HTMLElement {
-    const name = link.name ?? words.anybody
+    const name = link.name ?? messages.anybody
     const revoke = async (): Promise<void> => {
       await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id)}`, { document: this.info.id })
       await this.read()
     }
-    const end = link.expires === null ? words.ends[''] : words.until(onDay(link.expires * 1_000))
+    const end = link.expires === null ? messages.ends[''] : messages.until(onDay(link.expires * 1_000))
     return h(
       'li',
       {},
       h('span', { class: 'who' }, name),
-      h('span', { class: 'quiet' }, `${words.roles[link.role]} · ${end}`),
-      h('button', { type: 'button', 'aria-label': words.revokeLinkOf(name), onclick: () => this.attempt(revoke) }, words.revoke),
+      h('span', { class: 'quiet' }, `${messages.roles[link.role]} · ${end}`),
+      h(
+        'button',
+        { type: 'button', 'aria-label': messages.revokeLinkOf(name), onclick: () => this.attempt(revoke) },
+        messages.revoke,
+      ),
     )
   }
 }

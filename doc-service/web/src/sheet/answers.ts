@@ -1,7 +1,7 @@
 // Waits for the answers of the service. What the person does meanwhile is held, if its meaning depends on them.
 
+import { messages } from '../messages'
 import { dropHeld, heldText, hold } from '../ui/type-ahead'
-import { words } from '../words'
 import type { Command, Question, Update } from './requests'
 
 /** Time after which the person is told that the page waits, milliseconds. */
@@ -54,10 +54,10 @@ export class Answers {
     if (!this.page.isOpen()) return false
     const mark = ++this.marks
     this.page.ask({ do: 'sync', mark })
-    const timer = setTimeout(() => this.page.say(words.grid.waiting), TELL_AFTER_MS)
+    const timer = setTimeout(() => this.page.say(messages.grid.waiting), TELL_AFTER_MS)
     const isAnswered = await new Promise<boolean>(resolve => this.waiting.push({ mark, resolve }))
     clearTimeout(timer)
-    this.page.unsay(words.grid.waiting)
+    this.page.unsay(messages.grid.waiting)
     return isAnswered
   }
 
@@ -68,7 +68,7 @@ export class Answers {
     void this.all().then(isAnswered => {
       if (isAnswered) return release(first)
       // Nobody knows now for which cells these keys were meant.
-      if (heldText() !== '') this.page.say(`${words.grid.lost} ${words.grid.youTyped(heldText())}`)
+      if (heldText() !== '') this.page.say(`${messages.grid.lost} ${messages.grid.youTyped(heldText())}`)
       dropHeld()
       release()
     })

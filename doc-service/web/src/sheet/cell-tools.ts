@@ -1,10 +1,10 @@
 // What belongs to single cells: notes, lists to choose from, and names.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, openMenu } from '../ui/menu'
-import { words } from '../words'
 import type { Grid } from './grid'
 import type { Model } from './model'
 import { isNewName, openNames } from './names-list'
@@ -36,8 +36,8 @@ export class CellTools {
       class: 'cell-arrow',
       tabindex: -1,
       hidden: true,
-      'aria-label': words.grid.choose,
-      title: `${words.grid.choose} (Alt+↓)`,
+      'aria-label': messages.grid.choose,
+      title: `${messages.grid.choose} (Alt+↓)`,
       onpointerdown: event => {
         event.preventDefault()
         event.stopPropagation()
@@ -91,7 +91,7 @@ export class CellTools {
     const { model, grid, canWrite, act, find, say } = this.page
     grid.focus()
     if (!canWrite() || !isNewName(name, model.names)) return find(name)
-    if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(words.grid.named(name))
+    if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(messages.grid.named(name))
   }
 
   items(): MenuItem[] {
@@ -99,7 +99,7 @@ export class CellTools {
     // The dialog shows the formulas as they are now.
     const { layout } = model
     const names = {
-      label: words.grid.names,
+      label: messages.grid.names,
       run: () =>
         openNames(model.names, canWrite(), {
           go: name => this.go(name),
@@ -110,14 +110,14 @@ export class CellTools {
     }
     if (!canWrite()) return [names]
     return [
-      { label: words.grid.note, keys: `${words.ctrl}+Alt+C`, run: () => this.page.whenKnown(() => this.note()) },
+      { label: messages.grid.note, keys: `${messages.ctrl}+Alt+C`, run: () => this.page.whenKnown(() => this.note()) },
       {
-        label: words.grid.deleteNotes,
+        label: messages.grid.deleteNotes,
         run: () => {
           act({ do: 'delete_notes', sheet: model.view.sheet, range: model.range() })
         },
       },
-      { label: words.grid.choices, run: () => this.page.whenKnown(() => this.askChoices()) },
+      { label: messages.grid.choices, run: () => this.page.whenKnown(() => this.askChoices()) },
       names,
     ]
   }
@@ -136,7 +136,7 @@ export class CellTools {
 
   private note(): void {
     const { model, canWrite, act, name, say } = this.page
-    if (model.known === undefined) return say(words.grid.notOffline)
+    if (model.known === undefined) return say(messages.grid.notOffline)
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
     if (canWrite())
       this.notes.edit(name(), model.known.note ?? '', text => {
@@ -156,7 +156,7 @@ export class CellTools {
       },
     }))
     const { left, top, bottom } = grid.placeOf(model.selection.active)
-    openMenu(words.grid.choose, items, { left, right: left, top, bottom }, { focus: () => grid.focus() })
+    openMenu(messages.grid.choose, items, { left, right: left, top, bottom }, { focus: () => grid.focus() })
   }
 
   private askChoices(): void {
@@ -168,17 +168,17 @@ export class CellTools {
       value: known?.source ?? '',
       autocomplete: 'off',
       autofocus: true,
-      placeholder: words.grid.choicesExample,
+      placeholder: messages.grid.choicesExample,
     })
     const strict = h('input', { type: 'checkbox', checked: known?.strict ?? true })
     openDialog(
-      words.grid.choices,
+      messages.grid.choices,
       [
-        h('label', { class: 'field' }, words.grid.choicesHint, source),
-        h('label', { class: 'choice' }, strict, words.grid.strict),
+        h('label', { class: 'field' }, messages.grid.choicesHint, source),
+        h('label', { class: 'choice' }, strict, messages.grid.strict),
       ],
       {
-        label: words.grid.apply,
+        label: messages.grid.apply,
         run: async () => {
           act({ do: 'choices', sheet, range, source: source.value, strict: strict.checked, layout_id: layout })
         },

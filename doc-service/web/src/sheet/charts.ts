@@ -1,9 +1,9 @@
 // Charts over the grid. The service draws them. A mouse or the keyboard moves, resizes and changes them.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h, say, setAttribute } from '../ui/dom'
 import { type MenuItem, menuButton, openMenu } from '../ui/menu'
-import { words } from '../words'
 import type { Axis } from './axis'
 import { type Grid, HEAD } from './grid'
 import type { Model } from './model'
@@ -135,8 +135,8 @@ export class Charts {
       this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: this.model.view.sheet, range: this.model.range() })
     }
     return [
-      ...(this.canWrite ? [{ label: words.chart.insert, run: insert }] : []),
-      ...(first === undefined ? [] : [{ label: words.chart.go, run: () => first.element.focus() }]),
+      ...(this.canWrite ? [{ label: messages.chart.insert, run: insert }] : []),
+      ...(first === undefined ? [] : [{ label: messages.chart.go, run: () => first.element.focus() }]),
     ]
   }
 
@@ -145,7 +145,7 @@ export class Charts {
     const picture = h('img', { alt: '', draggable: 'false' })
     const problem = h('p', { class: 'quiet' })
     const corner = h('div', { class: 'chart-corner', onpointerdown: event => this.drag(id, event, true) })
-    const more = menuButton(words.chart.actions, () => this.actions(id))
+    const more = menuButton(messages.chart.actions, () => this.actions(id))
     const element = h(
       'div',
       {
@@ -183,9 +183,9 @@ export class Charts {
 
   private show({ chart, element, picture, problem }: Drawn): void {
     const { kind, caption, series, svg } = chart
-    setAttribute(element, 'aria-label', words.chart.described(caption, words.chart.kinds[kind], series))
-    if (this.canWrite) setAttribute(element, 'aria-description', words.chart.keys)
-    const reason = chart.problem === undefined ? '' : (words.chart.problems[chart.problem] ?? words.chart.problems.range!)
+    setAttribute(element, 'aria-label', messages.chart.described(caption, messages.chart.kinds[kind], series))
+    if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
+    const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
     say(problem, [chart.title, reason].filter(Boolean).join(': '))
     problem.hidden = reason === ''
     picture.hidden = reason !== ''
@@ -198,15 +198,15 @@ export class Charts {
   private actions(id: string): MenuItem[] {
     if (!this.canWrite) return []
     return [
-      { label: words.chart.edit, run: () => this.edit(id) },
-      { label: words.chart.remove, isDangerous: true, run: () => this.remove(id) },
+      { label: messages.chart.edit, run: () => this.edit(id) },
+      { label: messages.chart.remove, isDangerous: true, run: () => this.remove(id) },
     ]
   }
 
   private openMenu(id: string, x: number, y: number): void {
     const items = this.actions(id)
     const focus = (): void => this.drawn.get(id)?.element.focus()
-    if (items.length > 0) openMenu(words.chart.actions, items, { left: x, right: x, top: y, bottom: y }, { focus })
+    if (items.length > 0) openMenu(messages.chart.actions, items, { left: x, right: x, top: y, bottom: y }, { focus })
   }
 
   private remove(id: string): void {
@@ -328,16 +328,16 @@ export class Charts {
       const input = h('input', { type: 'checkbox', checked: isOn })
       return [h('label', { class: 'check' }, input, label), input]
     }
-    const kinds = Object.entries(words.chart.kinds).map(([kind, label]) =>
+    const kinds = Object.entries(messages.chart.kinds).map(([kind, label]) =>
       h('option', { value: kind, selected: kind === chart.kind }, label),
     )
     const kind = h('select', { autofocus: true }, ...kinds)
     const cells = chart.range === undefined ? '' : rangeName(chart.range)
-    const [titleField, title] = text(words.chart.title, chart.title)
-    const [cellsField, range] = text(words.chart.cells, cells)
-    const [rowField, row] = check(words.chart.headerRow, chart.layout.header_row)
-    const [colField, col] = check(words.chart.headerCol, chart.layout.header_col)
-    const [seriesField, series] = check(words.chart.seriesInRows, chart.layout.series_in_rows)
+    const [titleField, title] = text(messages.chart.title, chart.title)
+    const [cellsField, range] = text(messages.chart.cells, cells)
+    const [rowField, row] = check(messages.chart.headerRow, chart.layout.header_row)
+    const [colField, col] = check(messages.chart.headerCol, chart.layout.header_col)
+    const [seriesField, series] = check(messages.chart.seriesInRows, chart.layout.series_in_rows)
     const run = async (): Promise<void> => {
       const change: ChartChange = {}
       const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
@@ -348,9 +348,9 @@ export class Charts {
       this.change(id, change)
     }
     const dialog = openDialog(
-      words.chart.edit,
-      [h('label', { class: 'field' }, words.chart.kind, kind), titleField, cellsField, rowField, colField, seriesField],
-      { label: words.grid.apply, run },
+      messages.chart.edit,
+      [h('label', { class: 'field' }, messages.chart.kind, kind), titleField, cellsField, rowField, colField, seriesField],
+      { label: messages.grid.apply, run },
     )
     dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())
   }
@@ -361,7 +361,7 @@ export class Charts {
     const [one, other = one] = corners
     const { rows, cols } = this.model
     const fits = (at: At | null | undefined): at is At => at != null && at[0] < rows.count && at[1] < cols.count
-    if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(words.chart.noCells(address))
+    if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(messages.chart.noCells(address))
     return [this.model.name(one), this.model.name(other)]
   }
 }

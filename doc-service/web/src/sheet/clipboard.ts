@@ -1,9 +1,9 @@
 // The clipboard of the desktop. Cells travel as text with tabs and as an HTML table, which LibreOffice, Google
 // Sheets and Excel read and write.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import { shortcut } from './menu'
 
 /** The forms of copied cells. */
@@ -61,9 +61,9 @@ async function askToPaste(): Promise<Forms | null> {
       dialog.close()
     }
     const field = h('input', { type: 'text', autocomplete: 'off', autofocus: true, onpaste })
-    const dialog = openDialog(words.grid.paste, [
-      h('label', { class: 'field' }, words.grid.pasteHere, field),
-      h('p', { class: 'hint' }, words.grid.pasteHint(shortcut('V'))),
+    const dialog = openDialog(messages.grid.paste, [
+      h('label', { class: 'field' }, messages.grid.pasteHere, field),
+      h('p', { class: 'hint' }, messages.grid.pasteHint(shortcut('V'))),
     ])
     dialog.addEventListener('close', () => resolve(forms))
   })

@@ -1,8 +1,8 @@
 // Copies, pastes and prints cells. Only the service can make their forms.
 
+import { messages } from '../messages'
 import { fill, h, say } from '../ui/dom'
 import { hold } from '../ui/type-ahead'
-import { words } from '../words'
 import type { Answers } from './answers'
 import { type Forms, withPlainLineEnds, writeForms } from './clipboard'
 import { shortcut } from './menu'
@@ -20,7 +20,7 @@ interface Page {
 
 /** The clipboard and the paper of one page. */
 export class Copying {
-  readonly paper = h('div', { class: 'paper' }, words.grid.printHint(shortcut('P')))
+  readonly paper = h('div', { class: 'paper' }, messages.grid.printHint(shortcut('P')))
   readonly spoken = h('span', { class: 'unseen', role: 'status' })
   /** The answer to the last question for forms. */
   private answer: Forms | undefined
@@ -41,10 +41,10 @@ export class Copying {
     const written = async (): Promise<void> => {
       try {
         await writeForms(forms)
-        say(this.spoken, words.grid.copied((bottom - top + 1) * (right - left + 1)))
+        say(this.spoken, messages.grid.copied((bottom - top + 1) * (right - left + 1)))
       } catch {
         // If the service has refused, it has told why.
-        if (this.answer !== undefined) this.page.say(words.grid.notCopied)
+        if (this.answer !== undefined) this.page.say(messages.grid.notCopied)
       }
       this.copied = this.answer === undefined ? null : { forms: this.answer, since: performance.now() }
     }
@@ -86,7 +86,7 @@ export class Copying {
     const { model, answers, ask } = this.page
     this.answer = undefined
     ask({ do: 'copy', sheet: model.view.sheet, range, cut, print })
-    if (!(await answers.all())) this.page.say(words.grid.notOffline)
+    if (!(await answers.all())) this.page.say(messages.grid.notOffline)
     if (this.answer === undefined) throw new Error('the service has not copied')
     return this.answer
   }

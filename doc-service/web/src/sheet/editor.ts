@@ -1,7 +1,7 @@
 // The editor of a cell: a field over the cell, and the formula bar. Both have the same text.
 
+import { messages } from '../messages'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import { FormulaHelp } from './help'
 import type { Selection } from './model'
 import { cellName, cellNamed, rangeName } from './names'
@@ -41,7 +41,7 @@ export class Editor {
   readonly bar = h('textarea', {
     class: 'formula',
     rows: 1,
-    'aria-label': words.grid.content,
+    'aria-label': messages.grid.content,
     spellcheck: 'false',
     autocapitalize: 'off',
   })
@@ -49,7 +49,7 @@ export class Editor {
   readonly field = h('textarea', {
     class: 'grid-editor',
     rows: 1,
-    'aria-label': words.grid.cell,
+    'aria-label': messages.grid.cell,
     hidden: true,
     spellcheck: 'false',
     autocapitalize: 'off',

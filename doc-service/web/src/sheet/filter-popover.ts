@@ -1,7 +1,7 @@
 // The popover in which people choose what a column of a filter shows.
 
+import { messages } from '../messages'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import type { FilterChoices, TypedCondition } from './protocol'
 
 /** Kinds of conditions, in the order in which they are offered. */
@@ -18,7 +18,7 @@ export function openFilter(
   closed: () => void,
   done: (condition: TypedCondition | null, everybody: boolean) => void,
 ): void {
-  const { tables } = words
+  const { tables } = messages
   const now: Record<string, unknown> = typeof condition === 'string' ? { [condition]: true } : { ...condition }
   const kind = h(
     'select',
@@ -115,7 +115,7 @@ export function openFilter(
     ...inputs,
     list,
     h('label', { class: 'check' }, everybody, tables.forEverybody),
-    h('button', { class: 'primary' }, words.grid.apply),
+    h('button', { class: 'primary' }, messages.grid.apply),
   )
   document.body.append(popover)
   const size = popover.getBoundingClientRect()

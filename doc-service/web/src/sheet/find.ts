@@ -1,8 +1,8 @@
 // The fields that find cells by what they show, and replace the found text.
 
+import { messages } from '../messages'
 import { h, say } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import type { Query } from './requests'
 
 interface Handlers {
@@ -14,7 +14,7 @@ interface Handlers {
 }
 
 /** Adds the number of cells that are passed over because they are hidden. */
-const withHidden = (text: string, cells: number): string => (cells === 0 ? text : `${text}, ${words.grid.hiddenCells(cells)}`)
+const withHidden = (text: string, cells: number): string => (cells === 0 ? text : `${text}, ${messages.grid.hiddenCells(cells)}`)
 
 type Option = Exclude<keyof Query, 'text'>
 
@@ -22,12 +22,12 @@ type Option = Exclude<keyof Query, 'text'>
 export class FindBar {
   readonly element: HTMLElement
   private readonly input = this.field(
-    words.grid.find,
+    messages.grid.find,
     () => this.find(false, true),
     event => this.find(event.shiftKey, false),
   )
   private readonly with = this.field(
-    words.grid.replaceWith,
+    messages.grid.replaceWith,
     () => {},
     () => this.replace(false),
   )
@@ -46,7 +46,7 @@ export class FindBar {
   constructor(private readonly on: Handlers) {
     const button = (label: string, name: 'up' | 'down' | 'close', run: () => void): HTMLElement =>
       h('button', { type: 'button', class: 'plain', 'aria-label': label, title: label, onclick: run }, icon(name))
-    const { replace, options } = words.grid
+    const { replace, options } = messages.grid
     this.writing = h(
       'div',
       { class: 'find-row' },
@@ -68,9 +68,9 @@ export class FindBar {
         { class: 'find-row' },
         this.input,
         this.result,
-        button(words.editor.previous!, 'up', () => this.find(true, false)),
-        button(words.editor.next!, 'down', () => this.find(false, false)),
-        button(words.close, 'close', () => this.close()),
+        button(messages.editor.previous!, 'up', () => this.find(true, false)),
+        button(messages.editor.next!, 'down', () => this.find(false, false)),
+        button(messages.close, 'close', () => this.close()),
       ),
       this.writing,
       h(
@@ -92,13 +92,13 @@ export class FindBar {
   /** Shows which match is selected, from 1, and how many there are. */
   show([number, count, hidden]: [number, number, number]): void {
     if (this.replacedAll) return
-    const found = count === 0 ? words.grid.notFound : words.grid.found(number, count)
+    const found = count === 0 ? messages.grid.notFound : messages.grid.found(number, count)
     say(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
   }
 
   /** Shows how many cells have changed. */
   showReplaced([cells, hidden]: [number, number]): void {
-    if (this.replacedAll) say(this.result, withHidden(words.grid.replaced(cells), hidden))
+    if (this.replacedAll) say(this.result, withHidden(messages.grid.replaced(cells), hidden))
   }
 
   private field(label: string, typed: () => void, entered: (event: KeyboardEvent) => void): HTMLInputElement {

@@ -1,7 +1,7 @@
 // The functions that are offered while people type a formula. The table belongs to the code of the formulas.
 
 import table from '../../../../shared/sheet/src/formula/functions.tsv'
-import { locale } from '../words'
+import { locale } from '../messages'
 
 /** A function, in the language of the page. */
 export interface FormulaFunction {

@@ -1,8 +1,8 @@
 // The grid: only the visible cells are in the page. It is an ARIA grid, and its active cell has the focus.
 
+import { messages } from '../messages'
 import { h, isTouch, setAttribute } from '../ui/dom'
 import { setKeyTarget } from '../ui/type-ahead'
-import { words } from '../words'
 import { dress } from './cell'
 import { type Fixed, fixedIn, withFrozen } from './frozen'
 import { Marks } from './marks'
@@ -52,7 +52,7 @@ export class Grid {
   private readonly corner: HTMLElement
   private readonly marks: Marks
   /** Without it, a sheet that is not there yet would look like an empty one. */
-  private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, words.opening)
+  private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, messages.opening)
   /** Has the focus while the active cell is not drawn. */
   private readonly standIn = h('span', { class: 'unseen', tabindex: -1 })
   /** True if the active cell takes text. */
@@ -73,7 +73,7 @@ export class Grid {
     label: string,
     private readonly moved: () => void,
   ) {
-    this.corner = h('div', { class: 'grid-corner', role: 'columnheader', 'aria-label': words.grid.all })
+    this.corner = h('div', { class: 'grid-corner', role: 'columnheader', 'aria-label': messages.grid.all })
     this.head = h('div', { class: 'grid-head', role: 'row', 'aria-rowindex': 1 }, this.corner)
     this.marks = new Marks(this)
     this.table = h(
@@ -83,7 +83,7 @@ export class Grid {
         role: 'grid',
         'aria-multiselectable': 'true',
         'aria-label': label,
-        'aria-description': words.grid.leaveHint,
+        'aria-description': messages.grid.leaveHint,
       },
       this.head,
     )

@@ -1,7 +1,7 @@
 // Help while a person types a formula: names of functions, and the arguments of the one around the caret.
 
+import { messages } from '../messages'
 import { fill, h, setAttribute } from '../ui/dom'
-import { words } from '../words'
 import { parameterAt, placeIn } from './caret'
 import { type FormulaFunction, FUNCTIONS } from './functions'
 import type { ShownName } from './protocol'
@@ -93,7 +93,7 @@ export class FormulaHelp {
       this.element,
       h(
         'ul',
-        { id: LIST_ID, role: 'listbox', 'aria-label': words.grid.functions },
+        { id: LIST_ID, role: 'listbox', 'aria-label': messages.grid.functions },
         ...this.offered.map(({ name, result }, index) =>
           h(
             'li',

@@ -1,9 +1,9 @@
 // The menu of the selected cells, rows or columns.
 
+import { messages } from '../messages'
 import { askForText } from '../ui/dialog'
 import { isMac } from '../ui/dom'
 import { grouped, type MenuItem } from '../ui/menu'
-import { words } from '../words'
 import { type Model, rectangle } from './model'
 import type { Axis } from './protocol'
 
@@ -18,7 +18,7 @@ interface Actions {
 }
 
 /** Returns a shortcut as people know it, such as `Ctrl+B`. */
-export const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${words.ctrl}+${key}`)
+export const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${messages.ctrl}+${key}`)
 
 /** Returns the entries for the selection. Who may only read can only copy. */
 export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem[] {
@@ -27,9 +27,9 @@ export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem
     run,
     ...(key === undefined ? {} : { keys: shortcut(key) }),
   })
-  const copy = item(words.copy, () => does.copy(false), 'C')
+  const copy = item(messages.copy, () => does.copy(false), 'C')
   if (!canWrite) return [copy]
-  const { grid } = words
+  const { grid } = messages
   const [wholeRows, wholeCols] = [model.isWhole('rows'), model.isWhole('cols')]
   const lines = (axis: Axis, isWhole: boolean, [insert, remove, hide, show]: [string, string, string, string]): MenuItem[] => [
     item(insert, () => does.lines('insert', axis)),
@@ -59,9 +59,9 @@ export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem
 
 function askWidth(model: Model, widen: Actions['widen']): void {
   const width = String(model.cols.size(rectangle(model.selection).left))
-  askForText(words.grid.colWidth, words.grid.pixels, width, words.grid.apply, async text => {
+  askForText(messages.grid.colWidth, messages.grid.pixels, width, messages.grid.apply, async text => {
     const pixels = Number(text)
-    if (!(pixels >= 20 && pixels <= 2_000)) throw new Error(words.grid.widthRange)
+    if (!(pixels >= 20 && pixels <= 2_000)) throw new Error(messages.grid.widthRange)
     widen(pixels)
   })
 }

@@ -1,7 +1,7 @@
 // The field with the address of the active cell. People type an address or a name there to go to it.
 
+import { messages } from '../messages'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import type { Model } from './model'
 import { cellNamed } from './names'
 import type { At } from './requests'
@@ -29,7 +29,7 @@ export function nameBox(model: Model, on: Handlers): HTMLInputElement {
   const field = h('input', {
     type: 'text',
     class: 'name-box',
-    'aria-label': words.grid.goTo,
+    'aria-label': messages.grid.goTo,
     autocomplete: 'off',
     spellcheck: 'false',
     onkeydown,

@@ -1,9 +1,9 @@
 // The names of cells: a new one, and the list in which people change and delete them.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import { cellNamed } from './names'
 import type { ShownName } from './protocol'
 
@@ -33,7 +33,7 @@ export function openNames(names: ShownName[], canWrite: boolean, on: Handlers): 
       type: 'text',
       value: formula,
       readonly: !canWrite || formula.length >= LENGTH_MAX,
-      'aria-label': words.grid.cellsOf(name),
+      'aria-label': messages.grid.cellsOf(name),
       spellcheck: 'false',
       onchange: () => {
         if (cells.value.trim() !== '') on.define(name, cells.value)
@@ -60,8 +60,8 @@ export function openNames(names: ShownName[], canWrite: boolean, on: Handlers): 
           {
             type: 'button',
             class: 'plain',
-            'aria-label': words.grid.deleteName(name),
-            title: words.grid.deleteName(name),
+            'aria-label': messages.grid.deleteName(name),
+            title: messages.grid.deleteName(name),
             onclick: () => {
               on.define(name, '')
               element.remove()
@@ -72,8 +72,8 @@ export function openNames(names: ShownName[], canWrite: boolean, on: Handlers): 
     )
     return element
   }
-  const dialog = openDialog(words.grid.names, [
-    h('p', { class: 'hint' }, words.grid.namesHint),
+  const dialog = openDialog(messages.grid.names, [
+    h('p', { class: 'hint' }, messages.grid.namesHint),
     names.length > 0 && h('ul', { class: 'cell-names' }, ...names.map(row)),
   ])
 }

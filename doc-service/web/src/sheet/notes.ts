@@ -1,7 +1,7 @@
 // Notes on cells: a mark in the corner, a card for the active cell or the one under the pointer, and a field.
 
+import { messages } from '../messages'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import type { Grid } from './grid'
 import type { CellNote } from './protocol'
 import type { At } from './requests'
@@ -60,7 +60,7 @@ export class Notes {
   /** Opens the field for the person's own part. It is stored when the field closes. */
   edit(name: string, own: string, done: (text: string) => void): void {
     const others = (this.notes.get(String(this.active()))?.text ?? '').replace(`${name}: ${own}`, '').trim()
-    const field = h('textarea', { rows: 4, maxlength: 1000, 'aria-label': words.grid.ownNote })
+    const field = h('textarea', { rows: 4, maxlength: 1000, 'aria-label': messages.grid.ownNote })
     field.value = own
     const close = (): void => {
       removeEventListener('pointerdown', outside, true)
@@ -76,7 +76,7 @@ export class Notes {
       {
         class: 'note-editor',
         role: 'dialog',
-        'aria-label': words.grid.note,
+        'aria-label': messages.grid.note,
         onkeydown: event => {
           if (event.key !== 'Escape' && !(event.key === 'Enter' && (event.ctrlKey || event.metaKey))) return
           event.preventDefault()
@@ -84,8 +84,8 @@ export class Notes {
         },
       },
       others !== '' && h('p', {}, others),
-      h('label', { class: 'field' }, words.grid.ownNote, field),
-      h('button', { type: 'button', onclick: close }, words.close),
+      h('label', { class: 'field' }, messages.grid.ownNote, field),
+      h('button', { type: 'button', onclick: close }, messages.close),
     )
     document.body.append(dialog)
     const { left, bottom } = this.grid.placeOf(this.active())

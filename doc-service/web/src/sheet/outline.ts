@@ -1,8 +1,8 @@
 // Groups of rows and columns: brackets in the headers, and buttons that collapse and expand.
 
+import { messages } from '../messages'
 import { h, isMac } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
-import { words } from '../words'
 import type { Grid } from './grid'
 import type { Model } from './model'
 import type { Axis, OutlineChange } from './protocol'
@@ -104,7 +104,7 @@ export class Outline {
 
   /** The entries of the menu. */
   items(): MenuItem[] {
-    const { outline } = words
+    const { outline } = messages
     const entry = (label: string, change: OutlineChange, arrow: string, axis?: Axis): MenuItem => ({
       label,
       run: () => this.act(change, axis),

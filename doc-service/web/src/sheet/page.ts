@@ -1,13 +1,13 @@
 // The page of a sheet: tools, formula bar, grid and tabs around one connection.
 
 import type { DocumentInfo } from '../api'
+import { messages } from '../messages'
 import type { Session } from '../session'
 import { h, isMac } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { letterOf, type } from '../ui/keys'
 import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { heldText, inTurn } from '../ui/type-ahead'
-import { words } from '../words'
 import { Answers, isMoving } from './answers'
 import { CellTools } from './cell-tools'
 import { Charts, darkness } from './charts'
@@ -73,8 +73,8 @@ export class SheetPage {
     say: this.say,
   })
 
-  private readonly undo = this.tool('undo', words.undo, () => this.act({ do: 'undo' }))
-  private readonly redo = this.tool('redo', words.redo, () => this.act({ do: 'redo' }))
+  private readonly undo = this.tool('undo', messages.undo, () => this.act({ do: 'undo' }))
+  private readonly redo = this.tool('redo', messages.redo, () => this.act({ do: 'redo' }))
   private readonly writing = h('div', { class: 'tools' }, this.undo, this.redo)
   private readonly tools = new Tools({
     restyle: change => this.restyle(change),
@@ -89,7 +89,7 @@ export class SheetPage {
   private readonly find = new FindBar({
     find: (query, back, here) => {
       if (this.connection.isOpen) this.connection.ask({ do: 'find', ...query, back, here })
-      else this.say(words.grid.notOffline)
+      else this.say(messages.grid.notOffline)
     },
     replace: (query, text, isAll) =>
       inTurn(() =>
@@ -161,14 +161,14 @@ export class SheetPage {
       add: () => this.act({ do: 'add_sheet' }),
       rename: (sheet, name) => this.act({ do: 'rename_sheet', sheet, name }),
       remove: ({ id, name }) => {
-        if (this.act({ do: 'delete_sheet', sheet: id })) this.say(words.grid.sheetDeleted(name))
+        if (this.act({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
       },
     })
-    const more = menuButton(words.grid.moreActions, () => this.items())
+    const more = menuButton(messages.grid.moreActions, () => this.items())
     const others = h(
       'div',
       { class: 'tools' },
-      this.tool('search', words.grid.find, () => this.find.open(this.canWrite)),
+      this.tool('search', messages.grid.find, () => this.find.open(this.canWrite)),
       more,
     )
     const bar = h('div', { class: 'sheet-bar' }, this.nameBox, this.editor.bar, this.writing, others)
@@ -192,7 +192,7 @@ export class SheetPage {
         this.introduce()
       },
       closed: () => this.answers.closed(),
-      lost: () => this.say(words.grid.lost),
+      lost: () => this.say(messages.grid.lost),
     })
     this.stops = [
       session.onPerson(() => this.tellPerson()),
@@ -352,7 +352,7 @@ export class SheetPage {
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
     this.writing.hidden = this.tools.element.hidden = !canWrite
-    this.session.report({ notice: canWrite ? '' : words.onlyRead })
+    this.session.report({ notice: canWrite ? '' : messages.onlyRead })
   }
 
   /** Shows the content of the active cell in the formula bar. What the cell shows never stands in for it. */
@@ -383,10 +383,10 @@ export class SheetPage {
   }
 
   private refused({ n, code, words: reason }: ShownNotice): void {
-    const known = words.grid.refusals as Record<string, string>
-    if (code === 'torn') return this.say(words.grid.torn(reason))
-    if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? words.formatting.emptied)
-    const [why, entered] = [known[code] ?? words.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
+    const known = messages.grid.refusals as Record<string, string>
+    if (code === 'torn') return this.say(messages.grid.torn(reason))
+    if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
+    const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
     // A person who has gone on typing gets the text back in words.
     const canMend =
       ['formula', 'not_listed', 'moved'].includes(code) &&
@@ -399,7 +399,7 @@ export class SheetPage {
       this.followEditor({ layout_id: this.model.layout })
       this.say(why)
     } else {
-      this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${words.grid.youTyped(entered.text)}`)
+      this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${messages.grid.youTyped(entered.text)}`)
     }
     // The page has shown the typed text already.
     this.charts.reset()
@@ -429,7 +429,7 @@ export class SheetPage {
   private act(command: Command): boolean {
     if (!this.canWrite) return false
     const isTaken = this.connection.act(command)
-    if (!isTaken) this.say(words.grid.notOffline)
+    if (!isTaken) this.say(messages.grid.notOffline)
     else if (isMoving(command)) this.answers.wait()
     this.showContent()
     return isTaken
@@ -437,7 +437,7 @@ export class SheetPage {
 
   /** Asks something whose answer moves the selection or the focus. Input is held until then. */
   private ask(question: Question, first?: () => void): void {
-    if (!this.connection.isOpen) return this.say(words.grid.notOffline)
+    if (!this.connection.isOpen) return this.say(messages.grid.notOffline)
     this.connection.ask(question)
     this.answers.wait(first)
   }
@@ -531,7 +531,7 @@ export class SheetPage {
   private withContent(run?: () => void): void {
     const isKnown = (): boolean => this.model.typed(this.connection.unanswered) !== null
     if (isKnown()) return run?.()
-    this.answers.wait(() => (isKnown() ? run?.() : this.say(words.grid.notOffline)))
+    this.answers.wait(() => (isKnown() ? run?.() : this.say(messages.grid.notOffline)))
   }
 
   private placeEditor(): void {
@@ -551,7 +551,7 @@ export class SheetPage {
   private restyle(change: Restyle): void {
     inTurn(() => {
       const { active, extent } = this.model.selection
-      if (change.do === 'merge' && String(active) === String(extent)) return this.say(words.formatting.mergeHint)
+      if (change.do === 'merge' && String(active) === String(extent)) return this.say(messages.formatting.mergeHint)
       this.editor.enter()
       this.act({ ...change, sheet: this.model.view.sheet, range: this.model.range() })
     })
@@ -611,7 +611,7 @@ export class SheetPage {
   }
 
   private openMenu(x: number, y: number): void {
-    openMenu(words.grid.actions, this.items(), { left: x, right: x, top: y, bottom: y }, { focus: () => this.grid.focus() })
+    openMenu(messages.grid.actions, this.items(), { left: x, right: x, top: y, bottom: y }, { focus: () => this.grid.focus() })
   }
 
   // Events

@@ -1,9 +1,9 @@
 // The dialog of conditional formats: the rules of the sheet, and a form for a new one.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import { PALETTE, swatch } from './formatting'
 import { rangeName } from './names'
 import type { ShownRule, Style, Test } from './protocol'
@@ -29,7 +29,7 @@ const TESTS: Array<[Test, number]> = [
 
 /** Opens the dialog for these cells. */
 export function openRules(cells: string, rules: ShownRule[], on: Handlers): void {
-  const { conditions, colors } = words.formatting
+  const { conditions, colors } = messages.formatting
   const item = ({ id, range: [top, left, bottom, right], test, values, fill }: ShownRule): HTMLElement => {
     const place = rangeName([
       [top, left],
@@ -91,7 +91,7 @@ export function openRules(cells: string, rules: ShownRule[], on: Handlers): void
       rules.length > 0 && h('ul', { class: 'rules' }, ...rules.map(item)),
       h('p', { class: 'hint' }, conditions.hint(cells)),
       h('div', { class: 'rule-form' }, test, ...values),
-      h('div', { class: 'shades', role: 'radiogroup', 'aria-label': words.formatting.fill }, ...shades),
+      h('div', { class: 'shades', role: 'radiogroup', 'aria-label': messages.formatting.fill }, ...shades),
     ],
     { label: conditions.add, run },
   )

@@ -1,9 +1,9 @@
 // The dialog that asks by which columns to sort.
 
+import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import { columnName } from './names'
 import type { Columns } from './protocol'
 
@@ -21,7 +21,7 @@ export function askSort(
   active: number,
   done: (by: SortBy[], header: boolean) => void,
 ): void {
-  const { tables } = words
+  const { tables } = messages
   const hasHeader = h('input', { type: 'checkbox', checked: header, onchange: () => rename() })
   const list = h('div', { class: 'sort-keys' })
   const options = (): HTMLElement[] =>

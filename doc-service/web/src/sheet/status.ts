@@ -1,8 +1,8 @@
 // What the status line and the header say about a sheet.
 
+import { messages } from '../messages'
 import { type Person, person } from '../person'
 import type { Session } from '../session'
-import { words } from '../words'
 import { explained } from './errors'
 import { type Model, rectangle } from './model'
 import type { Summary } from './protocol'
@@ -17,7 +17,7 @@ export function summarize(session: Session, model: Model, summary?: Summary): vo
   if (summary === undefined) return
   const { sum, average, count } = summary
   const size = `${bottom - top + 1} × ${right - left + 1}`
-  session.report({ summary: count === 0 ? size : words.grid.summary(sum, average, count) })
+  session.report({ summary: count === 0 ? size : messages.grid.summary(sum, average, count) })
 }
 
 /** Shows who is in the sheet, each person once. */

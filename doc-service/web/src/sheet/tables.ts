@@ -1,8 +1,8 @@
 // What people do with tables: sort, filter, continue cells, freeze, move and fit lines.
 
+import { messages } from '../messages'
 import { h, isMac } from '../ui/dom'
 import { type MenuItem, openMenu } from '../ui/menu'
-import { words } from '../words'
 import { lengthOf } from './cell'
 import { openFilter } from './filter-popover'
 import type { Grid } from './grid'
@@ -85,14 +85,18 @@ export class Tables implements LineHandlers {
 
   /** The entries of the menu of cells. Who may only read can still filter. */
   items(): MenuItem[] {
-    const { tables } = words
+    const { tables } = messages
     const more = (label: string, items: () => MenuItem[]): MenuItem => ({
       label: `${label}…`,
       run: () => {
         openMenu(label, items(), this.on.menuAt(), { focus: () => this.grid.focus() })
       },
     })
-    const filter: MenuItem = { label: tables.filter, keys: isMac ? '⇧⌘L' : `${words.ctrl}+⇧+L`, run: () => this.toggleFilter() }
+    const filter: MenuItem = {
+      label: tables.filter,
+      keys: isMac ? '⇧⌘L' : `${messages.ctrl}+⇧+L`,
+      run: () => this.toggleFilter(),
+    }
     if (!this.on.canWrite()) return [filter]
     const entry = (label: string, run: () => void, keys?: string): MenuItem => ({
       label,
@@ -122,7 +126,7 @@ export class Tables implements LineHandlers {
         }),
         entry(tables.fit, () => this.fit('cols', rectangle(this.model.selection).left, rectangle(this.model.selection).right)),
       ]),
-      more(words.outline.title, () => this.outline.items()),
+      more(messages.outline.title, () => this.outline.items()),
     ]
   }
 
@@ -239,7 +243,7 @@ export class Tables implements LineHandlers {
         },
         label,
       )
-    const { tables } = words
+    const { tables } = messages
     this.bar.replaceChildren(
       h('span', {}, tables.rowsShown(filter.shown, filter.all), ' · ', filter.own ? tables.onlyYou : tables.everybody),
       button(tables.again, 'again'),

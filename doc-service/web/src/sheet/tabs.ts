@@ -1,9 +1,9 @@
 // The tabs of a document's sheets, below the grid.
 
+import { messages } from '../messages'
 import { askForText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { words } from '../words'
 import type { Tab } from './protocol'
 
 interface Handlers {
@@ -28,14 +28,14 @@ export class Tabs {
     this.shown = state
     const hadFocus = this.element.contains(document.activeElement)
     const buttons = tabs.map(tab => this.button(tab, tab.id === current, canWrite, tabs.length > 1))
-    const list = h('div', { class: 'tab-list', role: 'tablist', 'aria-label': words.grid.sheets }, ...buttons)
+    const list = h('div', { class: 'tab-list', role: 'tablist', 'aria-label': messages.grid.sheets }, ...buttons)
     const add = h(
       'button',
       {
         type: 'button',
         class: 'plain',
-        'aria-label': words.grid.addSheet,
-        title: words.grid.addSheet,
+        'aria-label': messages.grid.addSheet,
+        title: messages.grid.addSheet,
         onclick: () => this.on.add(),
       },
       icon('plus'),
@@ -49,7 +49,9 @@ export class Tabs {
   private button(tab: Tab, isShown: boolean, canWrite: boolean, canDelete: boolean): HTMLElement {
     const rename = (): void => {
       if (!canWrite) return
-      askForText(words.grid.renameSheet, words.grid.sheetName, tab.name, words.rename, async name => this.on.rename(tab.id, name))
+      askForText(messages.grid.renameSheet, messages.grid.sheetName, tab.name, messages.rename, async name =>
+        this.on.rename(tab.id, name),
+      )
     }
     const keys = (event: KeyboardEvent): void => {
       const next = { ArrowLeft: 'previousElementSibling', ArrowRight: 'nextElementSibling' }[event.key] as
@@ -68,7 +70,7 @@ export class Tabs {
         role: 'tab',
         'aria-selected': String(isShown),
         tabindex: isShown ? 0 : -1,
-        title: canWrite ? words.grid.tabHint : false,
+        title: canWrite ? messages.grid.tabHint : false,
         onclick: ({ detail: clicks }) => {
           this.on.show(tab.id)
           // Who chooses with keys goes on to the next tab.

@@ -1,11 +1,11 @@
 // The toolbar: number formats, letters, colours, borders and positions. Its buttons show how the active cell
 // looks.
 
+import { messages } from '../messages'
 import { askForText } from '../ui/dialog'
 import { type Child, h, setAttribute } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { openPanel } from '../ui/menu'
-import { words } from '../words'
 import { lineOf, PALETTE, swatch } from './formatting'
 import { shortcut } from './menu'
 import type { Border, BorderLine, Choice, NumberChoice, Sides, StyleChange, Tools as ToolState } from './protocol'
@@ -45,20 +45,20 @@ export class Tools {
   /** The line that the next border gets. */
   private border: Border = { k: 'thin' }
   private readonly number = h('span')
-  private readonly numberMenu = this.menu('down', words.formatting.number, () => this.numbers())
+  private readonly numberMenu = this.menu('down', messages.formatting.number, () => this.numbers())
   private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
-  private readonly fewer = this.button(words.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
-  private readonly more = this.button(words.formatting.more, [drawn('.00')], () => this.decimals('more'))
-  private readonly currency = this.button(`${words.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () =>
+  private readonly fewer = this.button(messages.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
+  private readonly more = this.button(messages.formatting.more, [drawn('.00')], () => this.decimals('more'))
+  private readonly currency = this.button(`${messages.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () =>
     this.choose('currency'),
   )
-  private readonly color = this.menu('letters', words.formatting.color, () =>
-    this.colors('color', words.formatting.usualColor, 1),
+  private readonly color = this.menu('letters', messages.formatting.color, () =>
+    this.colors('color', messages.formatting.usualColor, 1),
   )
-  private readonly fill = this.menu('bucket', words.formatting.fill, () => this.colors('fill', words.formatting.noColor, 2))
+  private readonly fill = this.menu('bucket', messages.formatting.fill, () => this.colors('fill', messages.formatting.noColor, 2))
 
   constructor(private readonly on: Handlers) {
-    const { formatting } = words
+    const { formatting } = messages
     this.numberMenu.classList.add('number-format')
     this.numberMenu.prepend(this.number)
     const percent = this.button(`${formatting.choices.percent} (${shortcut('⇧5')})`, ['%'], () => this.choose('percent'))
@@ -68,8 +68,8 @@ export class Tools {
       { class: 'sheet-tools', role: 'toolbar', 'aria-label': formatting.tools },
       group(this.numberMenu, this.currency, percent, this.fewer, this.more),
       group(
-        this.toggle('bold', `${words.bold} (${shortcut('B')})`, 'bold', state => state.bold === true),
-        this.toggle('italic', `${words.italic} (${shortcut('I')})`, 'italic', state => state.italic === true),
+        this.toggle('bold', `${messages.bold} (${shortcut('B')})`, 'bold', state => state.bold === true),
+        this.toggle('italic', `${messages.italic} (${shortcut('I')})`, 'italic', state => state.italic === true),
         this.toggle('underline', `${formatting.underline} (${shortcut('U')})`, 'underline', state => state.underline === true),
         this.toggle('strike', formatting.strike, 'strike', state => state.strike === true),
       ),
@@ -104,8 +104,8 @@ export class Tools {
     this.state = state
     for (const [button, isOn] of this.toggles) button.setAttribute('aria-pressed', String(isOn(state)))
     const { choice = 'general' } = state
-    this.number.textContent = choice === null ? words.formatting.custom : words.formatting.choices[choice]
-    setAttribute(this.numberMenu, 'aria-label', `${words.formatting.number}: ${this.number.textContent}`)
+    this.number.textContent = choice === null ? messages.formatting.custom : messages.formatting.choices[choice]
+    setAttribute(this.numberMenu, 'aria-label', `${messages.formatting.number}: ${this.number.textContent}`)
     this.fewer.disabled = state.fewer == null
     this.more.disabled = state.more == null
     this.color.style.setProperty('--chosen', state.color ?? 'currentcolor')
@@ -237,7 +237,7 @@ export class Tools {
   // Menus
 
   private numbers(): [Child[], HTMLButtonElement[]] {
-    const { formatting } = words
+    const { formatting } = messages
     const entries = this.formats.map(({ choice, code, example }) =>
       this.entry({
         name: `${formatting.choices[choice]} ${example}`,
@@ -257,8 +257,8 @@ export class Tools {
   }
 
   private askFormat(): void {
-    const { formatting } = words
-    askForText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', words.grid.apply, async code => {
+    const { formatting } = messages
+    askForText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', messages.grid.apply, async code => {
       this.format({ number: code })
     })
   }
@@ -268,7 +268,7 @@ export class Tools {
     const usual = this.entry({ name: none, content: [none], run: () => this.format(change(null)) })
     const colors = PALETTE.map(shade =>
       this.entry({
-        name: words.formatting.colors[shade[0]] ?? shade[0],
+        name: messages.formatting.colors[shade[0]] ?? shade[0],
         content: [swatch(shade[column])],
         isOn: this.state[what] === shade[column],
         run: () => this.format(change(shade[column])),
@@ -281,7 +281,7 @@ export class Tools {
   }
 
   private borders(): [Child[], HTMLButtonElement[]] {
-    const { formatting } = words
+    const { formatting } = messages
     const sides = SIDES.map(side =>
       this.entry({
         name: formatting.sides[side],
@@ -334,7 +334,7 @@ export class Tools {
   }
 
   private positions(): [Child[], HTMLButtonElement[]] {
-    const { positions } = words.formatting
+    const { positions } = messages.formatting
     const across = (
       [
         ['left', 'alignLeft'],

@@ -1,11 +1,11 @@
 // Counts of a text for the status bar.
 
 import type { Text } from '@codemirror/state'
-import { words } from '../words'
+import { messages } from '../messages'
 
 /** Returns a summary such as `12 words · 3 lines`. Words are separated by white space, as in the window. */
 export function summary(text: Text): string {
   let count = 0
   for (const line of text.iterLines()) count += line.match(/\S+/g)?.length ?? 0
-  return `${words.wordCount(count)} · ${words.lineCount(text.lines)}`
+  return `${messages.wordCount(count)} · ${messages.lineCount(text.lines)}`
 }

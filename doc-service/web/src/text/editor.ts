@@ -18,7 +18,7 @@ import { tags } from '@lezer/highlight'
 import { yCollab, yUndoManagerKeymap } from 'y-codemirror.next'
 import type { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
-import { words } from '../words'
+import { messages } from '../messages'
 import { carets } from './carets'
 import { codeLines } from './code-lines'
 import * as formats from './formats'
@@ -82,7 +82,7 @@ export class Editor {
           EditorView.clipboardInputFilter.of(pasted => pasted.replace(/\r\n?/g, '\n')),
           EditorView.cspNonce.of(nonce),
           EditorView.domEventHandlers({ beforeinput: insertText }),
-          EditorState.phrases.of(words.editor),
+          EditorState.phrases.of(messages.editor),
           EditorState.allowMultipleSelections.of(true),
           undoByWords(this.undoManager),
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
@@ -142,7 +142,7 @@ export class Editor {
 }
 
 const named = (label: string): Extension =>
-  EditorView.contentAttributes.of({ tabindex: '0', 'aria-label': label, 'aria-description': words.leaveTextHint })
+  EditorView.contentAttributes.of({ tabindex: '0', 'aria-label': label, 'aria-description': messages.leaveTextHint })
 
 const rights = (canWrite: boolean): Extension =>
   canWrite ? [] : [EditorState.readOnly.of(true), EditorView.contentAttributes.of({ 'aria-readonly': 'true' })]

@@ -2,9 +2,9 @@
 
 import { documentPath } from '../address'
 import { type DocumentInfo, requestText } from '../api'
+import { messages } from '../messages'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
-import { words } from '../words'
 
 /** Shows the text as the service reads it. */
 export class ForeignText {
@@ -17,7 +17,7 @@ export class ForeignText {
     private readonly document: DocumentInfo,
     session: Session,
   ) {
-    session.report({ notice: words.ofAnotherProgram, summary: '' })
+    session.report({ notice: messages.ofAnotherProgram, summary: '' })
     root.append(this.text)
     this.retitle()
     this.update()

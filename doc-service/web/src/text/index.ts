@@ -1,10 +1,10 @@
 // A text: the editor, the preview of Markdown, and the tools above them.
 
 import type { DocumentInfo } from '../api'
+import { messages } from '../messages'
 import { everybody, once } from '../people'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import { TextConnection } from './connection'
 import { summary } from './count'
 import { Editor } from './editor'
@@ -24,7 +24,7 @@ const CONTENT = 'content'
 export function open(root: HTMLElement, document: DocumentInfo, session: Session): () => void {
   const connection = new TextConnection(document.id, session)
   const { awareness } = connection.provider
-  const waiting = h('p', { class: 'empty quiet' }, words.opening)
+  const waiting = h('p', { class: 'empty quiet' }, messages.opening)
   root.append(waiting)
   let page: TextPage | ForeignText | undefined
 
@@ -105,7 +105,7 @@ class TextPage {
     this.panes = new Panes(root, this.editor, session.canWrite)
     // What is typed after the end of the connection would reach nobody.
     connection.provider.on('closed', () => this.editor.setCanWrite(false))
-    session.report({ notice: session.canWrite ? '' : words.onlyRead })
+    session.report({ notice: session.canWrite ? '' : messages.onlyRead })
     this.retitle()
     this.update()
   }

@@ -4,10 +4,10 @@
 import * as Y from 'yjs'
 import { inPath } from '../address'
 import { request, WAIT_MS } from '../api'
+import { messages } from '../messages'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h, say } from '../ui/dom'
-import { words } from '../words'
 
 /** The answer of `GET /roots/ID`. */
 interface OtherRoots {
@@ -29,8 +29,8 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
   let data = ''
   const run = async (): Promise<void> => await request('DELETE', path, { document: id, wait: WAIT_MS.work })
   const ask = (): void => {
-    openDialog(words.otherRoots.question, [h('p', {}, words.otherRoots.hint(data))], {
-      label: words.otherRoots.remove,
+    openDialog(messages.otherRoots.question, [h('p', {}, messages.otherRoots.hint(data))], {
+      label: messages.otherRoots.remove,
       isDangerous: true,
       run,
     })
@@ -40,7 +40,7 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     'div',
     { class: 'banner other-roots', hidden: true },
     text,
-    session.role === 'admin' && h('button', { type: 'button', onclick: ask }, `${words.otherRoots.remove}…`),
+    session.role === 'admin' && h('button', { type: 'button', onclick: ask }, `${messages.otherRoots.remove}…`),
   )
   root.before(banner)
 
@@ -48,8 +48,8 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     banner.hidden = list === null || list.count === 0 || !list.has_own_content
     if (list === null) return
     const names = list.roots.slice(0, NAMES_MAX).map(({ name }) => name)
-    data = words.otherRoots.data(names, list.count - names.length, size(list.bytes))
-    say(text, words.otherRoots.notice(data))
+    data = messages.otherRoots.data(names, list.count - names.length, size(list.bytes))
+    say(text, messages.otherRoots.notice(data))
   }
   let known = 0
   let timer: ReturnType<typeof setTimeout> | undefined

@@ -2,9 +2,9 @@
 
 import { openSearchPanel } from '@codemirror/search'
 import type { Command } from '@codemirror/view'
+import { messages } from '../messages'
 import { h, isMac, setAttribute } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { words } from '../words'
 import type { Editor } from './editor'
 import * as formats from './formats'
 import type { Form } from './languages'
@@ -22,7 +22,7 @@ const MODES: Array<[Mode, IconName]> = [
 const STORE = 'rustidocs.mode'
 
 /** Returns a shortcut as people know it, such as `Ctrl+B`. */
-const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${words.ctrl}+${key}`)
+const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${messages.ctrl}+${key}`)
 
 /** Tools, panes, and what they do together. */
 export class Panes {
@@ -60,50 +60,50 @@ export class Panes {
       )
     this.formatTools = h(
       'div',
-      { class: 'tools', role: 'group', 'aria-label': words.formats },
-      tool('heading', words.heading, formats.heading),
-      tool('bold', words.bold, formats.around('**'), 'B'),
-      tool('italic', words.italic, formats.around('*'), 'I'),
-      tool('list', words.list, formats.before('- ')),
+      { class: 'tools', role: 'group', 'aria-label': messages.formats },
+      tool('heading', messages.heading, formats.heading),
+      tool('bold', messages.bold, formats.around('**'), 'B'),
+      tool('italic', messages.italic, formats.around('*'), 'I'),
+      tool('list', messages.list, formats.before('- ')),
       tool(
         'numbers',
-        words.numberedList,
+        messages.numberedList,
         formats.before(line => `${line + 1}. `),
       ),
-      tool('task', words.taskList, formats.before('- [ ] ')),
-      tool('quote', words.quote, formats.before('> ')),
-      tool('code', words.code, formats.code),
-      tool('link', words.link, formats.link, 'K'),
+      tool('task', messages.taskList, formats.before('- [ ] ')),
+      tool('quote', messages.quote, formats.before('> ')),
+      tool('code', messages.code, formats.code),
+      tool('link', messages.link, formats.link, 'K'),
     )
     this.modes = new Map(
       MODES.map(([mode, name]) => [
         mode,
         h(
           'button',
-          { type: 'button', class: `mode mode-${mode}`, title: words.modes[mode], onclick: () => this.show(mode, true) },
+          { type: 'button', class: `mode mode-${mode}`, title: messages.modes[mode], onclick: () => this.show(mode, true) },
           icon(name),
-          h('span', {}, words.modes[mode]),
+          h('span', {}, messages.modes[mode]),
         ),
       ]),
     )
-    this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': words.view }, ...this.modes.values())
+    this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': messages.view }, ...this.modes.values())
     const editing =
       canWrite &&
       h(
         'div',
-        { class: 'tools', role: 'group', 'aria-label': words.changes },
-        tool('undo', words.undo, () => undoManager.undo() !== null, 'Z'),
-        tool('redo', words.redo, () => undoManager.redo() !== null, isMac ? '⇧Z' : 'Y'),
+        { class: 'tools', role: 'group', 'aria-label': messages.changes },
+        tool('undo', messages.undo, () => undoManager.undo() !== null, 'Z'),
+        tool('redo', messages.redo, () => undoManager.redo() !== null, isMac ? '⇧Z' : 'Y'),
       )
     this.tools = h(
       'div',
-      { class: 'toolbar', role: 'toolbar', 'aria-label': words.tools, onkeydown: event => this.walk(event) },
+      { class: 'toolbar', role: 'toolbar', 'aria-label': messages.tools, onkeydown: event => this.walk(event) },
       h(
         'div',
         { class: 'tool-row' },
         editing,
         canWrite && this.formatTools,
-        h('div', { class: 'tools' }, tool('search', words.find, openSearchPanel, 'F')),
+        h('div', { class: 'tools' }, tool('search', messages.find, openSearchPanel, 'F')),
       ),
       this.modeGroup,
     )

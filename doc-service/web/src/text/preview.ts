@@ -6,8 +6,8 @@
 import { markdownLanguage } from '@codemirror/lang-markdown'
 import type { SyntaxNode, Tree } from '@lezer/common'
 import { classHighlighter, highlightCode } from '@lezer/highlight'
+import { messages } from '../messages'
 import { h } from '../ui/dom'
-import { words } from '../words'
 import { LANGUAGES } from './languages'
 
 /** Addresses that a link may have. */
@@ -57,7 +57,7 @@ export class Preview {
   readonly element = h('article', {
     class: 'preview',
     tabindex: 0,
-    'aria-label': words.preview,
+    'aria-label': messages.preview,
     onclick: event => this.followInside(event),
     onchange: event => this.ticked(event.target as HTMLInputElement),
   })
@@ -83,7 +83,7 @@ export class Preview {
       this.blocks.set(text, [...(this.blocks.get(text) ?? []), element])
       shown.push(element)
     }
-    if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, words.nothingToRead))
+    if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, messages.nothingToRead))
     if (shown.length !== this.element.children.length || shown.some((one, at) => this.element.children[at] !== one)) {
       this.element.replaceChildren(...shown)
     }
@@ -271,7 +271,7 @@ class Renderer {
   private image(node: SyntaxNode): HTMLElement {
     const [open, close] = node.getChildren('LinkMark')
     const url = node.getChild('URL')
-    const name = (open !== undefined && close !== undefined ? this.source.slice(open.to, close.from) : '') || words.picture
+    const name = (open !== undefined && close !== undefined ? this.source.slice(open.to, close.from) : '') || messages.picture
     const address = url === null ? '' : this.text(url)
     if (!LINKS.test(address)) return h('span', {}, name)
     return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)

@@ -1,7 +1,7 @@
 // A Markdown text as a page of its own, which any browser and any word processor opens.
 
+import { locale } from '../messages'
 import { h } from '../ui/dom'
-import { locale } from '../words'
 import { Preview } from './preview'
 
 const STYLE = `body { max-width: 46rem; margin: 2rem auto; padding: 0 1rem; font: 17px/1.6 system-ui, sans-serif }

@@ -1,6 +1,6 @@
 // Dialogs. The browser keeps the focus inside them, and Escape closes them.
 
-import { words } from '../words'
+import { messages } from '../messages'
 import { type Child, fill, h, say } from './dom'
 import { icon } from './icons'
 
@@ -30,7 +30,7 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
     } catch (failure) {
       say(error, (failure as Error).message)
       error.hidden = false
-      main.textContent = words.tryAgain
+      main.textContent = messages.tryAgain
     }
     main.disabled = false
   }
@@ -46,11 +46,11 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
       'header',
       {},
       heading,
-      h('button', { type: 'button', class: 'plain', 'aria-label': words.close, onclick: close }, icon('close')),
+      h('button', { type: 'button', class: 'plain', 'aria-label': messages.close, onclick: close }, icon('close')),
     ),
     ...content,
     error,
-    main && h('footer', {}, h('button', { type: 'button', onclick: close, autofocus: isDangerous }, words.cancel), main),
+    main && h('footer', {}, h('button', { type: 'button', onclick: close, autofocus: isDangerous }, messages.cancel), main),
   )
   const dialog = h('dialog', { 'aria-labelledby': 'dialog-title', onclose: () => dialog.remove() }, form)
   // A click beside the dialog closes it.
@@ -84,9 +84,9 @@ export function copyField(label: string, address: string): HTMLElement {
     input.select()
     // `navigator.clipboard` is missing where people reach the service by plain http.
     if (!document.execCommand('copy')) return
-    fill(button, icon('copy'), words.copied)
-    say(copied, words.copied)
+    fill(button, icon('copy'), messages.copied)
+    say(copied, messages.copied)
   }
-  const button = h('button', { type: 'button', onclick: copy }, icon('copy'), words.copy)
+  const button = h('button', { type: 'button', onclick: copy }, icon('copy'), messages.copy)
   return h('div', { class: 'copy-field' }, input, button, copied)
 }

@@ -1,7 +1,7 @@
 // People as coloured discs with their initials.
 
+import { messages } from '../messages'
 import { initials, type Person } from '../person'
-import { words } from '../words'
 import { fill, h } from './dom'
 
 /** Most discs in a header. A number counts the others. */
@@ -18,7 +18,7 @@ export function disc(person: Person): HTMLElement {
 export function showDiscs(button: HTMLElement, people: Person[]): void {
   const rest = people.length - DISCS_MAX
   fill(button, ...people.slice(0, DISCS_MAX).map(disc), rest > 0 && h('span', { class: 'rest' }, `+${rest}`))
-  const label = words.whoIsHere(people.slice(1).map(({ name }) => name))
+  const label = messages.whoIsHere(people.slice(1).map(({ name }) => name))
   button.setAttribute('aria-label', label)
   button.title = label
 }

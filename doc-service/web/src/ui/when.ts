@@ -1,6 +1,6 @@
 // Times in words.
 
-import { locale, type Unit, words } from '../words'
+import { locale, messages, type Unit } from '../messages'
 
 const UNITS: Array<[Unit, number]> = [
   ['minute', 60_000],
@@ -14,7 +14,7 @@ export function ago(ms: number, now: number): string {
   const passed = Math.max(0, now - ms)
   if (passed > 30 * 86_400_000) return onDay(ms)
   const found = UNITS.findLast(([, length]) => passed >= length)
-  return found === undefined ? words.justNow : words.ago(Math.floor(passed / found[1]), found[0])
+  return found === undefined ? messages.justNow : messages.ago(Math.floor(passed / found[1]), found[0])
 }
 
 /** Returns a time with its day and minute. */
@@ -23,5 +23,5 @@ export const exactly = (ms: number): string => new Date(ms).toLocaleString(local
 /** Returns a day, such as `5 Nov 2026`. */
 export function onDay(ms: number): string {
   const date = new Date(ms)
-  return `${date.getDate()} ${words.months[date.getMonth()]!} ${date.getFullYear()}`
+  return `${date.getDate()} ${messages.months[date.getMonth()]!} ${date.getFullYear()}`
 }

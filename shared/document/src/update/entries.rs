@@ -1,7 +1,8 @@
 //! Reads and writes entries of shared maps without the merge engine. It takes several microseconds and about
 //! a kilobyte for each, which is most of the cost of a large spreadsheet file.
 //!
-//! A *first entry* is the first value under its key. It names its map and its key, and depends on nothing else.
+//! A *first entry* is the first value under its key. It names its map and its key, and depends on nothing
+//! else.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

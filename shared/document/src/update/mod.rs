@@ -111,7 +111,7 @@ pub enum BadUpdate {
     #[error("an update has at most {0} blocks and values")]
     TooManyBlocks(usize),
     /// It has blocks of more clients than allowed.
-    #[error("an update speaks for at most {0} clients")]
+    #[error("an update can name at most {0} clients")]
     TooManyClients(usize),
     /// One client has two lists of blocks or of deletions.
     #[error("client {0} is named twice")]

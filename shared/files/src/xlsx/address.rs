@@ -10,7 +10,7 @@ pub(super) fn ranges(text: &str) -> Vec<CellRange> {
         row: corner.row.map_or(whole.row, |row| row.position),
         col: corner.col.map_or(whole.col, |col| col.position),
     };
-    let end = Position { row: Axis::Row.lines() - 1, col: Axis::Col.lines() - 1 };
+    let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
     let range = |text| {
         let [Piece::Reference { target, .. }] = scan(text).ok()?[..] else { return None };
         let last = position(target.last.unwrap_or(target.first), end);

@@ -235,7 +235,7 @@ fn place(anchor: &Element, sheet: &ImportedSheet) -> Option<(Position, [u32; 2])
     let along = |axis: Axis, [line, offset, extent]: [&str; 3]| {
         let corner = |name| {
             let value = |part| anchor.child(name)?.child(part)?.text.trim().parse::<f64>().ok();
-            let line = (value(line)? as usize).min(axis.lines() - 1);
+            let line = (value(line)? as usize).min(axis.count() - 1);
             Some((line, pixels_before(sheet, axis, line) + value(offset).unwrap_or(0.0) / EMU))
         };
         let (first, start) = corner("from")?;

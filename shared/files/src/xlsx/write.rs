@@ -210,7 +210,7 @@ impl Writer<'_> {
         for (DimensionRange { axis, at, count }, collapsed) in &self.sheet.groups {
             let last = at + count - 1;
             // The file marks the line after a collapsed group.
-            let collapsed = *collapsed && last + 1 < axis.lines();
+            let collapsed = *collapsed && last + 1 < axis.count();
             let (first_row, last_row, first_col, last_col) =
                 (*at as u32, last as u32, *at as u16, last as u16);
             match (axis, collapsed) {

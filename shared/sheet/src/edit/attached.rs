@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use shared::limits::{CHOICES_BYTES_MAX, FORMULA_STORED_BYTES_MAX, RULE_BYTES_MAX};
+use shared::limits::{FORMULA_STORED_BYTES_MAX, RULE_BYTES_MAX, VALIDATION_BYTES_MAX};
 use yrs::{Any, Map};
 
 use super::cells::shared_key;
@@ -58,7 +58,7 @@ impl SheetDocument {
         Attached {
             rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.range)).collect(),
             charts: here.charts().map(chart).collect(),
-            lists: self.workbook.choices.iter().map(list).collect(),
+            lists: self.workbook.validations.iter().map(list).collect(),
             groups: groups(here),
         }
     }
@@ -97,7 +97,7 @@ impl SheetDocument {
             charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), text)));
         }
         for (id, cells, words) in &before.lists {
-            let Some(list) = self.workbook.choices.get(id) else { continue };
+            let Some(list) = self.workbook.validations.get(id) else { continue };
             let mut new = list.clone();
             if let Some(stored) = self.led(here, &list.cells, cells.and_then(&map)) {
                 new.cells = stored;
@@ -108,14 +108,14 @@ impl SheetDocument {
                 new.source = Source::Cells(stored);
             }
             let json = new.to_json();
-            if new != *list && json.len() <= CHOICES_BYTES_MAX {
+            if new != *list && json.len() <= VALIDATION_BYTES_MAX {
                 lists.push((id.clone(), json));
             }
         }
         if rules.is_empty() && charts.is_empty() && lists.is_empty() {
             return Ok(());
         }
-        let choices = self.choices.clone();
+        let validations = self.validations.clone();
         Ok(self.change(edit, |txn, sheets| {
             if let Some(styles) = read::part_of(txn, sheets, sheet, key::STYLES) {
                 for (key, json) in rules {
@@ -128,7 +128,7 @@ impl SheetDocument {
                 }
             }
             for (id, json) in lists {
-                choices.insert(txn, id, json);
+                validations.insert(txn, id, json);
             }
         })?)
     }
@@ -142,7 +142,7 @@ impl SheetDocument {
         map: impl Fn(CellRange) -> Option<CellRange>,
     ) -> Result<(), EditError> {
         for axis in [Axis::Row, Axis::Col] {
-            let lines = self.sheet(sheet)?.lines(axis);
+            let lines = self.sheet(sheet)?.dimension(axis);
             let (mut gone, mut put) = (Vec::new(), Vec::new());
             for (_, ends, range) in before.iter().filter(|(of, ..)| *of == axis) {
                 let known = lines.stored_group(*ends);
@@ -288,7 +288,7 @@ fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> 
     let (last_row, last_col) = (here.rows().len().saturating_sub(1), here.cols().len().saturating_sub(1));
     let whole = CellRange { first_row: 0, first_col: 0, last_row, last_col };
     let of = |axis: Axis| {
-        let lines = here.lines(axis);
+        let lines = here.dimension(axis);
         lines.stored_groups().filter_map(move |(ends, _)| {
             let (first, last) = lines.span(ends.0, ends.1)?;
             let range = match axis {

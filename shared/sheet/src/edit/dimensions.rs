@@ -33,7 +33,7 @@ impl SheetDocument {
         at: usize,
         count: usize,
     ) -> Result<Edit, EditError> {
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         let filled = self.filled(sheet, axis)?;
         if at >= lines.len() || (at < filled && filled + count > lines.len()) {
             return Err(EditError::Beyond);
@@ -62,7 +62,7 @@ impl SheetDocument {
         // Each id uses one clock of this client, so no other line gets the same id.
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         let (entry, before) = (lines.entry(before), lines.id(before).into_owned());
         self.change(edit, |txn, sheets| {
             if let Some(order) = order(txn, sheets, sheet, axis) {
@@ -91,7 +91,7 @@ impl SheetDocument {
         // Lines after the last used one need not be deleted.
         let end = self.filled(sheet, axis)?.max(self.referred(sheet, axis));
         let mut gone = self.shown(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         gone.retain(|line| !lines.is_filtered(*line));
         self.set_attribute(sheet, axis, &gone, DELETED, Some(Any::Bool(true)))
     }
@@ -127,7 +127,7 @@ impl SheetDocument {
         let lines = if hidden {
             self.shown(sheet, axis, at, count)?
         } else {
-            let lines = self.sheet(sheet)?.lines(axis);
+            let lines = self.sheet(sheet)?.dimension(axis);
             let among = |position| position >= at && position - at < count;
             let hidden = lines.with_attributes().into_iter().filter(|(at, said)| said.hidden && among(*at));
             hidden.filter_map(|(position, _)| lines.at(position)).collect()
@@ -179,7 +179,7 @@ impl SheetDocument {
         axis: Axis,
         count: usize,
     ) -> Result<(), EditError> {
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         let key = |line: DimensionKey| format!("{}/{FROZEN}", lines.id(line));
         let last = count.checked_sub(1).and_then(|last| lines.at(last));
         let before = lines.frozen_ends().filter(|line| Some(*line) != last).map(|line| (key(line), None));
@@ -196,7 +196,7 @@ impl SheetDocument {
     /// Returns the position after the last line to which formulas refer. Ranges up to the end of the sheet do
     /// not count, because they never change.
     fn referred(&self, sheet: &str, axis: Axis) -> usize {
-        let Some(lines) = self.workbook.sheet(sheet).map(|sheet| sheet.lines(axis)) else { return 0 };
+        let Some(lines) = self.workbook.sheet(sheet).map(|sheet| sheet.dimension(axis)) else { return 0 };
         let line = |corner: StoredCorner<'_>| {
             let part = if axis == Axis::Row { corner.row } else { corner.col };
             lines.line(part?.id)
@@ -215,7 +215,7 @@ impl SheetDocument {
             here.filter_map(last).max().unwrap_or(0)
         };
         let names = self.workbook.names.values().map(|formula| end(formula, None));
-        let lists = self.workbook.choices.values().flat_map(DataValidation::formulas);
+        let lists = self.workbook.validations.values().flat_map(DataValidation::formulas);
         let names = names.chain(lists.map(|formula| end(formula, None)));
         let cells = self.workbook.sheets().iter().flat_map(|sheet| {
             let of = Some(&**sheet.id());
@@ -236,7 +236,7 @@ impl SheetDocument {
         axis: Axis,
         line: DimensionKey,
     ) -> Result<(), EditError> {
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         if lines.entry(line).is_some() {
             return Ok(());
         }
@@ -263,7 +263,7 @@ impl SheetDocument {
         at: usize,
         count: usize,
     ) -> Result<Vec<DimensionKey>, EditError> {
-        let lines = self.sheet(sheet)?.lines(axis);
+        let lines = self.sheet(sheet)?.dimension(axis);
         let end = at.saturating_add(count).min(lines.len());
         if end.saturating_sub(at) > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
@@ -280,7 +280,7 @@ impl SheetDocument {
         value: Option<Any>,
     ) -> Result<Edit, EditError> {
         let mut edit = self.begin();
-        let here = self.sheet(sheet)?.lines(axis);
+        let here = self.sheet(sheet)?.dimension(axis);
         let put = lines.iter().map(|line| (format!("{}/{name}", here.id(*line)), value.clone())).collect();
         self.put_attributes(&mut edit, sheet, axis, put)?;
         Ok(edit)

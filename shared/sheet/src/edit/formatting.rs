@@ -108,7 +108,7 @@ impl SheetDocument {
         line: Option<&Border>,
     ) -> Result<(), EditError> {
         // Some of the ranges below are smaller. So the whole one is refused before anything is changed.
-        let is_whole = range.last_row + 1 == Axis::Row.lines() || range.last_col + 1 == Axis::Col.lines();
+        let is_whole = range.last_row + 1 == Axis::Row.count() || range.last_col + 1 == Axis::Col.count();
         if !is_whole && range.cells() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
@@ -117,7 +117,7 @@ impl SheetDocument {
         };
         let CellRange { first_row, first_col, last_row, last_col } = range;
         // A line at the end of the sheet would make the last row a used one.
-        let (ends_down, ends_right) = (last_row + 1 == Axis::Row.lines(), last_col + 1 == Axis::Col.lines());
+        let (ends_down, ends_right) = (last_row + 1 == Axis::Row.count(), last_col + 1 == Axis::Col.count());
         if matches!(sides, Sides::All | Sides::Inner) {
             // Both neighbours have a line between them. So only one of them gets it here.
             if first_row < last_row {
@@ -172,7 +172,8 @@ impl SheetDocument {
             if !is_wrapped || here.merged().at(at).is_some() {
                 continue;
             }
-            let size = |axis: Axis, line| here.lines(axis).attributes(line).size.unwrap_or(axis.usual_size());
+            let size =
+                |axis: Axis, line| here.dimension(axis).attributes(line).size.unwrap_or(axis.usual_size());
             let height = height_of(text, size(Axis::Col, key.col));
             if height > size(Axis::Row, key.row) {
                 let highest = heights.entry(key.row).or_default();
@@ -276,7 +277,7 @@ mod tests {
     #[test]
     fn lines_around_a_whole_column_leave_room_for_more_rows() {
         let mut document = SheetDocument::new(1).unwrap();
-        let column = CellRange { first_row: 0, last_row: Axis::Row.lines() - 1, first_col: 1, last_col: 1 };
+        let column = CellRange { first_row: 0, last_row: Axis::Row.count() - 1, first_col: 1, last_col: 1 };
         let around = StyleChange::Borders(Sides::All, Some(Border::default()));
         document.format(FIRST_SHEET, column, &around).unwrap();
         assert_eq!(lines(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");

@@ -7,8 +7,8 @@ use rustidocs_document::people::person::Person;
 use rustidocs_document::update::entries::{self, Entry};
 use rustidocs_document::update::walk::Id;
 use shared::limits::{
-    CELL_TEXT_BYTES_MAX, CHOICES_MAX, DOCUMENT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX,
-    SHEET_LINES_AT_ONCE_MAX, SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX,
+    CELL_TEXT_BYTES_MAX, DOCUMENT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX,
+    SHEET_LINES_AT_ONCE_MAX, SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX, VALIDATIONS_MAX,
 };
 use yrs::{Any, Map};
 
@@ -124,7 +124,7 @@ impl SheetDocument {
             }
             for sheet in old {
                 // A deleted sheet keeps its cells, and the document would grow with each replacement.
-                let last = Position { row: Axis::Row.lines() - 1, col: Axis::Col.lines() - 1 };
+                let last = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
                 edit.extend(document.clear(&sheet, CellRange::between(Position::default(), last))?);
                 edit.extend(document.delete_sheet(&sheet)?);
             }
@@ -191,7 +191,7 @@ impl SheetDocument {
 
     fn import_list(&mut self, sheet: &str, list: &ImportedValidation) -> Result<Edit, EditError> {
         // `set_validation` would look through all lists first.
-        if self.workbook.choices.len() >= CHOICES_MAX {
+        if self.workbook.validations.len() >= VALIDATIONS_MAX {
             return Err(EditError::TooLarge);
         }
         let typed = match &list.source {
@@ -242,7 +242,7 @@ impl SheetDocument {
         let (mut rows, mut cols, mut looks): (Entries, Entries, Entries) = Default::default();
         for ImportedDimension { range, size, hidden, style } in lines {
             let style = style.and_then(|style| styles.get(style));
-            if let Some(json) = style.filter(|_| range.count == range.axis.lines()) {
+            if let Some(json) = style.filter(|_| range.count == range.axis.count()) {
                 looks.push((format!("{ALL}:{ALL}").into(), Any::String(json.clone())));
                 continue;
             }
@@ -250,7 +250,7 @@ impl SheetDocument {
             if attributes.len() + looks.len() + range.count > 2 * SHEET_LINES_AT_ONCE_MAX {
                 return Err(EditError::TooLarge);
             }
-            let lines = here.lines(range.axis);
+            let lines = here.dimension(range.axis);
             for line in (range.at..range.at.saturating_add(range.count)).map_while(|at| lines.at(at)) {
                 let id = lines.id(line);
                 if let Some(size) = size.filter(|size| *size != range.axis.usual_size()) {
@@ -278,7 +278,7 @@ impl SheetDocument {
         groups: &[(DimensionRange, bool)],
     ) -> Result<(), EditError> {
         for (axis, part) in [(Axis::Row, key::ROW_ATTRIBUTES), (Axis::Col, key::COL_ATTRIBUTES)] {
-            let here = self.sheet(sheet)?.lines(axis);
+            let here = self.sheet(sheet)?.dimension(axis);
             let entry = |(lines, collapsed): &(DimensionRange, bool)| {
                 let ends = (here.at(lines.at)?, here.at(lines.at + lines.count - 1)?);
                 Some((here.group_key(ends).into(), Any::Bool(*collapsed)))

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use shared::limits::{
-    CHOICES_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX,
+    FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX, VALIDATION_BYTES_MAX,
 };
 use yrs::Map;
 
@@ -188,7 +188,7 @@ impl SheetDocument {
         let names =
             names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, None)?)));
         let names: Vec<(String, String)> = names.collect();
-        let lists = self.workbook.choices.iter().filter_map(|(id, list)| {
+        let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
             let mut new = list.clone();
             if let Some(cells) = moved.formula(&list.cells, None, None) {
                 new.cells = cells;
@@ -199,7 +199,7 @@ impl SheetDocument {
                 new.source = Source::Cells(stored);
             }
             let json = new.to_json();
-            (new != *list && json.len() <= CHOICES_BYTES_MAX).then(|| (id.clone(), json))
+            (new != *list && json.len() <= VALIDATION_BYTES_MAX).then(|| (id.clone(), json))
         });
         let lists: Vec<(String, String)> = lists.collect();
         let is_long = |(_, cell): &Arrival| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
@@ -220,13 +220,14 @@ impl SheetDocument {
             self.put_cells(&mut edit, &id, cells)?;
         }
         if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
-            let (name_map, choices, notes) = (self.names.clone(), self.choices.clone(), self.notes.clone());
+            let (name_map, validations, notes) =
+                (self.names.clone(), self.validations.clone(), self.notes.clone());
             self.change(&mut edit, |txn, _| {
                 for (name, stored) in names {
                     name_map.insert(txn, name, stored);
                 }
                 for (id, json) in lists {
-                    choices.insert(txn, id, json);
+                    validations.insert(txn, id, json);
                 }
                 for (old, ..) in &noted {
                     notes.remove(txn, old);

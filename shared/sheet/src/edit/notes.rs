@@ -1,7 +1,7 @@
-//! Operations on notes and on choices of cells.
+//! Operations on notes and on validations of cells.
 
 use rustidocs_document::people::person::Person;
-use shared::limits::{CHOICES_BYTES_MAX, CHOICES_MAX, NOTE_BYTES_MAX, NOTES_MAX};
+use shared::limits::{NOTE_BYTES_MAX, NOTES_MAX, VALIDATION_BYTES_MAX, VALIDATIONS_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
@@ -100,7 +100,7 @@ impl SheetDocument {
         // Lists of cells that all get another one are gone. Others stay for the rest of their cells.
         let known: Vec<(String, CellRange)> = self
             .workbook
-            .choices
+            .validations
             .iter()
             .filter_map(|(id, known)| {
                 let (other, place) = formula::referred(&known.cells, &self.workbook)?;
@@ -112,20 +112,22 @@ impl SheetDocument {
                 && range.contains((place.last_row, place.last_col))
         };
         let is_needed = !is_none || known.iter().any(|(_, place)| !is_inside(place));
-        let order = self.workbook.choices.values().map(|known| known.order).max().unwrap_or(0);
+        let order = self.workbook.validations.values().map(|known| known.order).max().unwrap_or(0);
         let json = DataValidation { cells, source, strict, order: order.saturating_add(1) }.to_json();
-        if json.len() > CHOICES_BYTES_MAX || is_needed && self.workbook.choices.len() >= CHOICES_MAX {
+        if json.len() > VALIDATION_BYTES_MAX
+            || is_needed && self.workbook.validations.len() >= VALIDATIONS_MAX
+        {
             return Err(EditError::TooLarge);
         }
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = format!("{}-{}", base36(client), base36(u64::from(clock)));
-        let (mut edit, choices) = (self.begin(), self.choices.clone());
+        let (mut edit, validations) = (self.begin(), self.validations.clone());
         self.change(&mut edit, |txn, _| {
             for (id, _) in known.iter().filter(|(_, place)| is_inside(place)) {
-                choices.remove(txn, id);
+                validations.remove(txn, id);
             }
             if is_needed {
-                choices.insert(txn, id, json);
+                validations.insert(txn, id, json);
             }
         })?;
         Ok(edit)

@@ -25,7 +25,7 @@ impl SheetDocument {
         lines: DimensionRange,
         grouped: bool,
     ) -> Result<Edit, EditError> {
-        let here = self.sheet(sheet)?.lines(lines.axis);
+        let here = self.sheet(sheet)?.dimension(lines.axis);
         let range = lines.at..lines.at.saturating_add(lines.count).min(here.len());
         if range.is_empty() {
             return Err(EditError::Beyond);
@@ -66,7 +66,7 @@ impl SheetDocument {
         lines: DimensionRange,
         collapsed: bool,
     ) -> Result<Edit, EditError> {
-        let here = self.sheet(sheet)?.lines(lines.axis);
+        let here = self.sheet(sheet)?.dimension(lines.axis);
         let group = here.group_at(&(lines.at..lines.at.saturating_add(lines.count)), collapsed);
         let mut edit = self.begin();
         if let Some(group) = group {
@@ -95,7 +95,7 @@ impl SheetDocument {
         collapsed: bool,
         is_meant: impl Fn(&Range<usize>) -> bool,
     ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?.lines(axis);
+        let here = self.sheet(sheet)?.dimension(axis);
         let others = here.stored_groups().filter(|(_, is)| *is != collapsed);
         let meant = others.filter(|((one, other), _)| {
             here.span(*one, *other).is_some_and(|(first, last)| is_meant(&(first..last + 1)))
@@ -114,7 +114,7 @@ impl Sheet {
     /// Returns a cell, or the next one down or to the right whose line is seen. After a group was collapsed,
     /// nobody must type into a cell that they do not see.
     pub fn next_seen(&self, axis: Axis, at: Position) -> Position {
-        let lines = self.lines(axis);
+        let lines = self.dimension(axis);
         let is_seen = |place: &usize| lines.at(*place).is_some_and(|line| lines.is_seen(line));
         match axis {
             Axis::Row => Position { row: (at.row..lines.len()).find(is_seen).unwrap_or(at.row), ..at },

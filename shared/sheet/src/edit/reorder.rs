@@ -133,7 +133,7 @@ impl SheetDocument {
         axis: Axis,
         count: usize,
     ) -> Result<(), EditError> {
-        if self.sheet(sheet)?.lines(axis).frozen() == count {
+        if self.sheet(sheet)?.dimension(axis).frozen() == count {
             return Ok(());
         }
         self.freeze_within(edit, sheet, axis, count)
@@ -193,7 +193,7 @@ impl SheetDocument {
             return Ok(self.begin());
         }
         let here = self.sheet(sheet)?;
-        let lines = here.lines(axis);
+        let lines = here.dimension(axis);
         let before = lines.at(to).ok_or(EditError::Beyond)?;
         let ids: Vec<String> = moved.iter().map(|line| lines.id(*line).into_owned()).collect();
         let next = lines.id(before).into_owned();

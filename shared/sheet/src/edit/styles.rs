@@ -152,7 +152,7 @@ fn whole(here: &Sheet, stays: impl Fn(DimensionKey) -> bool, restyle: impl Fn(&m
     let all =
         restyled(here.whole_style.as_ref(), &restyle).map(|style| (format!("{ALL}:{ALL}").into(), style));
     let line = |axis: Axis, line: DimensionKey, old: &Style| {
-        let id = here.lines(axis).id(line);
+        let id = here.dimension(axis).id(line);
         let key = if axis == Axis::Row { format!("{id}:{ALL}") } else { format!("{ALL}:{id}") };
         Some((key.into(), restyled(Some(old), &restyle)?))
     };

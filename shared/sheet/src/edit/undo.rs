@@ -110,7 +110,7 @@ impl SheetDocument {
                 Some(part) if removes_new => {
                     let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
                     let used = used_lines(sheet, axis);
-                    let line = |key: &str| sheet.lines(axis).line(key.rsplit_once('/')?.0);
+                    let line = |key: &str| sheet.dimension(axis).line(key.rsplit_once('/')?.0);
                     writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
                 }
                 _ => {}
@@ -128,7 +128,7 @@ impl SheetDocument {
         let Reordering { sheet, axis, sorted, step: back } = left;
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
         let (Some(array), Some(here)) = (array, self.workbook.sheet(&sheet)) else { return Ok(()) };
-        let (before, attached) = (here.lines(axis).order().clone(), self.attached(here));
+        let (before, attached) = (here.dimension(axis).order().clone(), self.attached(here));
         self.mark_moving(edit, &sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, Some(back));
         let update = undo.go(Direction::Undo, &mut self.document)?;

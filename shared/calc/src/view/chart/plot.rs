@@ -101,7 +101,7 @@ impl Values {
         let range = self.drawn_range(sheet, chart)?;
         let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
         let shown = |axis: Axis, first: usize, last: usize| -> Vec<usize> {
-            let lines = sheet.lines(axis);
+            let lines = sheet.dimension(axis);
             let is_shown = |at: &usize| lines.at(*at).is_some_and(|line| lines.is_seen(line));
             (first..=last).filter(is_shown).collect()
         };

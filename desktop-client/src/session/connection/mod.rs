@@ -21,24 +21,24 @@ pub mod cluster;
 pub(super) mod control;
 pub mod websocket;
 
-/// Most messages that wait for the link, or for the room. A full queue makes the sender wait.
-pub(super) const LINK_QUEUE_MAX: usize = 256;
+/// Most messages that wait for the connection, or for the room. A full queue makes the sender wait.
+pub(super) const CONNECTION_QUEUE_MAX: usize = 256;
 
 /// An open connection. Its task ends when the connection is gone, or when both channels are closed.
 #[derive(Debug)]
-pub struct Link {
-    /// Messages to the link.
+pub struct Connection {
+    /// Messages to the connection.
     pub to_server: mpsc::Sender<ToServer>,
-    /// Messages from the link. The channel ends when the connection is gone.
+    /// Messages from the connection. The channel ends when the connection is gone.
     pub from_server: mpsc::Receiver<FromServer>,
     /// The person's right to the document, when the connection began.
     pub access: Access,
     task: JoinHandle<()>,
 }
 
-/// Reasons why a link could not be made.
+/// Reasons why a connection could not be made.
 #[derive(Debug, thiserror::Error)]
-pub enum LinkError {
+pub enum ConnectionError {
     /// The server cannot be reached, or does not answer. The room tries again later.
     #[error("{0}")]
     Unreachable(String),
@@ -54,11 +54,11 @@ pub enum LinkError {
     OtherKind(Kind),
 }
 
-impl Link {
-    /// Sends the waiting messages, and closes the connection. A link that is only dropped does the same in
-    /// the background.
+impl Connection {
+    /// Sends the waiting messages, and closes the connection. A connection that is only dropped does the same
+    /// in the background.
     pub async fn close(self) {
-        let Link { to_server, from_server, task, .. } = self;
+        let Connection { to_server, from_server, task, .. } = self;
         drop((to_server, from_server));
         let _ = timeout(LINK_CLOSE_DEADLINE, task).await;
     }
@@ -68,9 +68,14 @@ impl Link {
 ///
 /// # Errors
 ///
-/// [`LinkError::Unreachable`] if the server does not answer, [`LinkError::Refused`] if it is not trusted or
-/// refuses the connection, [`LinkError::Barred`] if the token gives no right to the document.
-pub async fn connect(server: Server, document: DocumentId, kind: Kind) -> Result<Link, LinkError> {
+/// [`ConnectionError::Unreachable`] if the server does not answer, [`ConnectionError::Refused`] if it is not
+/// trusted or refuses the connection, [`ConnectionError::Barred`] if the token gives no right to the
+/// document.
+pub async fn connect(
+    server: Server,
+    document: DocumentId,
+    kind: Kind,
+) -> Result<Connection, ConnectionError> {
     match server {
         Server::Service { authority, prefix, encryption, token } => {
             websocket::connect(&authority, &prefix, encryption.as_ref(), token.as_ref(), &document).await

@@ -236,7 +236,7 @@ export const en = {
     waiting: 'Waiting for the service. What you type is kept.',
     youTyped: (text: string) => `You typed: ${text}`,
     lost: 'The connection was lost. Check your last action: perhaps it was not carried out.',
-    torn: (cells: string) => `Somebody sorted or moved lines at the same time. Check the ranges in ${cells}.`,
+    torn: (cells: string) => `Somebody sorted or moved rows or columns at the same time. Check the ranges in ${cells}.`,
     /** By the codes of `doc-service/src/sheet/request.rs`. */
     refusals: {
       gone: 'Somebody deleted this cell meanwhile.',
@@ -254,7 +254,8 @@ export const en = {
       full: 'The document is full.',
       merged: 'Merged cells are in the way. Unmerge them first.',
       filtered: 'Rows that a filter hides are in the way. Show all rows first.',
-      reordered: 'Two people sorted or moved the same lines at the same time. Check that sums still have all their cells.',
+      reordered:
+        'Two people sorted or moved the same rows or columns at the same time. Check that sums still have all their cells.',
       partial: 'Somebody else has worked on this since. That part stays as it is.',
       copy_again: 'The copied formulas have moved or changed meanwhile. Copy them again.',
       moved: 'Somebody moved rows or columns meanwhile. Check the addresses in the formula, and enter it again.',
@@ -413,4 +414,4 @@ export const en = {
 }
 
 /** The words of a language. */
-export type Words = typeof en
+export type Messages = typeof en

@@ -1,4 +1,4 @@
-//! The link to a document service: WebSocket frames of the y-websocket protocol, with
+//! The connection to a document service: WebSocket frames of the y-websocket protocol, with
 //! `?saved=1&access=1&pulse=1`.
 
 use std::collections::VecDeque;
@@ -24,7 +24,7 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error as WebSocketError, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::{LINK_QUEUE_MAX, Link, LinkError};
+use super::{CONNECTION_QUEUE_MAX, Connection, ConnectionError};
 use crate::session::connect::{self, NoConnection};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
 use crate::session::notice::sentence;
@@ -51,34 +51,34 @@ type Socket = WebSocketStream<TcpStream>;
 ///
 /// # Errors
 ///
-/// [`LinkError::Unreachable`] if the service does not answer or closes the connection, [`LinkError::Refused`]
-/// if it is not trusted or refuses the handshake, [`LinkError::Barred`] if the token gives no right to the
-/// document.
+/// [`ConnectionError::Unreachable`] if the service does not answer or closes the connection,
+/// [`ConnectionError::Refused`] if it is not trusted or refuses the handshake, [`ConnectionError::Barred`] if
+/// the token gives no right to the document.
 pub async fn connect(
     authority: &str,
     prefix: &str,
     encryption: Option<&Encryption>,
     token: Option<&Token>,
     document: &DocumentId,
-) -> Result<Link, LinkError> {
-    let silent = |_| LinkError::Unreachable("the server does not answer".into());
+) -> Result<Connection, ConnectionError> {
+    let silent = |_| ConnectionError::Unreachable("the server does not answer".into());
     let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, document)).await;
     let mut socket = attempt.map_err(silent)??;
     // The service begins with the right of the person, or closes because there is none.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
-    let first = first.and_then(Result::ok).ok_or(LinkError::Unreachable("it was closed".into()))?;
+    let first = first.and_then(Result::ok).ok_or(ConnectionError::Unreachable("it was closed".into()))?;
     let access = match &first {
         Frame::Close(Some(frame)) if CLOSED_WITHOUT_RIGHT.contains(&frame.code.into()) => {
-            return Err(LinkError::Barred(sentence(&frame.reason)));
+            return Err(ConnectionError::Barred(sentence(&frame.reason)));
         }
         Frame::Close(frame) if frame.as_ref().is_none_or(|frame| !is_refusal(frame.code.into())) => {
-            return Err(LinkError::Unreachable("it closes connections".into()));
+            return Err(ConnectionError::Unreachable("it closes connections".into()));
         }
         Frame::Binary(bytes) => right_in(bytes),
         _ => None,
     };
-    let (to_server, from_room) = mpsc::channel(LINK_QUEUE_MAX);
-    let (to_room, from_server) = mpsc::channel(LINK_QUEUE_MAX);
+    let (to_server, from_room) = mpsc::channel(CONNECTION_QUEUE_MAX);
+    let (to_room, from_server) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let (sink, stream) = socket.split();
     let task = task::spawn(async move {
         let sent = Mutex::default();
@@ -89,9 +89,9 @@ pub async fn connect(
             why = reader.run(first, stream) => why,
             why = write(sink, from_room, &sent) => why,
         };
-        tracing::info!(why, "the link is gone");
+        tracing::info!(why, "the connection is gone");
     });
-    Ok(Link { to_server, from_server, access: access.unwrap_or_else(Access::of_everybody), task })
+    Ok(Connection { to_server, from_server, access: access.unwrap_or_else(Access::of_everybody), task })
 }
 
 /// The right in a message, if the message is about it.
@@ -108,10 +108,10 @@ async fn handshake(
     encryption: Option<&Encryption>,
     token: Option<&Token>,
     document: &DocumentId,
-) -> Result<Socket, LinkError> {
+) -> Result<Socket, ConnectionError> {
     let stream = connect::connect(authority, encryption).await.map_err(|error| match error {
-        NoConnection::Away(error) => LinkError::Unreachable(error.to_string()),
-        NoConnection::Distrusted(words) => LinkError::Refused(words),
+        NoConnection::Away(error) => ConnectionError::Unreachable(error.to_string()),
+        NoConnection::Distrusted(words) => ConnectionError::Refused(words),
     })?;
     let name = path_segment(document.as_str());
     let address = format!("ws://{authority}{prefix}/ws/{name}?saved=1&access=1&pulse=1");
@@ -127,24 +127,24 @@ async fn handshake(
 }
 
 /// Only an HTTP answer is a refusal. A connection that breaks during the handshake is not.
-fn no_handshake(error: WebSocketError) -> LinkError {
+fn no_handshake(error: WebSocketError) -> ConnectionError {
     match error {
         WebSocketError::Http(answer) => refused(&answer),
-        _ => LinkError::Unreachable(error.to_string()),
+        _ => ConnectionError::Unreachable(error.to_string()),
     }
 }
 
-fn refused(answer: &Response<Option<Vec<u8>>>) -> LinkError {
+fn refused(answer: &Response<Option<Vec<u8>>>) -> ConnectionError {
     let status = answer.status();
     let body: Value =
         serde_json::from_slice(answer.body().as_deref().unwrap_or_default()).unwrap_or_default();
     match status {
         // A proxy says so while the service starts again.
-        _ if status.is_server_error() => LinkError::Unreachable(status.to_string()),
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-            LinkError::Barred(body["error"].as_str().map_or("You may not open this.".to_owned(), sentence))
-        }
-        _ => LinkError::Refused(format!("There is no document service at this address ({status}).")),
+        _ if status.is_server_error() => ConnectionError::Unreachable(status.to_string()),
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ConnectionError::Barred(
+            body["error"].as_str().map_or("You may not open this.".to_owned(), sentence),
+        ),
+        _ => ConnectionError::Refused(format!("There is no document service at this address ({status}).")),
     }
 }
 
@@ -172,7 +172,7 @@ impl Sent {
     }
 }
 
-/// The half of a link that reads.
+/// The half of a connection that reads.
 struct Reader<'a> {
     to_room: mpsc::Sender<FromServer>,
     sent: &'a Mutex<Sent>,
@@ -204,7 +204,7 @@ impl Reader<'_> {
             Frame::Close(reason) => {
                 let Some(CloseFrame { code, reason }) = reason else { return Err("the server closed it") };
                 let code = u16::from(code);
-                tracing::info!(code, %reason, "the server closes the link");
+                tracing::info!(code, %reason, "the server closes the connection");
                 if code == CLOSED_AS_DELETED {
                     self.forward(FromServer::Deleted).await;
                 } else if CLOSED_WITHOUT_RIGHT.contains(&code) {
@@ -249,7 +249,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// A closed document takes no messages. The writer then still sends its last ones, and ends the link.
+    /// A closed document takes no messages. The writer then still sends its last ones, and ends the
+    /// connection.
     async fn forward(&mut self, message: FromServer) {
         let _ = self.to_room.send(message).await;
     }
@@ -297,16 +298,16 @@ mod tests {
     /// Connects to a server that handles the connection with `serve`.
     fn connected<F: Future<Output = ()>>(
         serve: impl FnOnce(TcpStream) -> F,
-    ) -> (tokio::runtime::Runtime, Result<Link, LinkError>) {
+    ) -> (tokio::runtime::Runtime, Result<Connection, ConnectionError>) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let link = runtime.block_on(async {
+        let connection = runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let authority = listener.local_addr().unwrap().to_string();
             let document = "notes".parse().unwrap();
             let server = async { serve(listener.accept().await.unwrap().0).await };
             tokio::join!(connect(&authority, "", None, None, &document), server).0
         });
-        (runtime, link)
+        (runtime, connection)
     }
 
     #[test]
@@ -314,12 +315,12 @@ mod tests {
         for (code, reason) in
             [(4400, "message refused"), (4413, "the document is too big"), (1009, "too big")]
         {
-            let (runtime, link) = connected(async |stream| {
+            let (runtime, connection) = connected(async |stream| {
                 let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
                 let frame = CloseFrame { code: code.into(), reason: reason.into() };
                 socket.close(Some(frame)).await.unwrap();
             });
-            let received = runtime.block_on(async { link.unwrap().from_server.recv().await });
+            let received = runtime.block_on(async { connection.unwrap().from_server.recv().await });
             assert_eq!(received, Some(FromServer::Refused(reason.into())), "{code}");
         }
     }
@@ -333,20 +334,23 @@ mod tests {
     #[test]
     fn a_person_is_told_their_right_first_and_why_they_have_none() {
         let revoked = || CloseFrame { code: 4401.into(), reason: "this link was revoked".into() };
-        let (_, link) = connected(async |stream| {
+        let (_, connection) = connected(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
             socket.close(Some(revoked())).await.unwrap();
         });
-        assert!(matches!(&link, Err(LinkError::Barred(why)) if why == "This link was revoked."), "{link:?}");
+        assert!(
+            matches!(&connection, Err(ConnectionError::Barred(why)) if why == "This link was revoked."),
+            "{connection:?}"
+        );
 
-        let (runtime, link) = connected(async |stream| {
+        let (runtime, connection) = connected(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
             socket.send(greeting(Role::Read)).await.unwrap();
             socket.close(Some(revoked())).await.unwrap();
         });
-        let mut link = link.unwrap();
-        assert_eq!(link.access.role, Role::Read);
-        let mut received = || runtime.block_on(link.from_server.recv());
+        let mut connection = connection.unwrap();
+        assert_eq!(connection.access.role, Role::Read);
+        let mut received = || runtime.block_on(connection.from_server.recv());
         assert!(matches!(received(), Some(FromServer::Access(_))));
         assert_eq!(received(), Some(FromServer::Barred("this link was revoked".into())));
     }
@@ -362,7 +366,7 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let ours = Encryption { authorities: Some(certificates.authority().into()), ..Encryption::default() };
         for (encryption, is_believed) in [(ours, true), (Encryption::default(), false)] {
-            let link = runtime.block_on(async {
+            let connection = runtime.block_on(async {
                 let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
                 let authority = listener.local_addr().unwrap().to_string();
                 let document = "notes".parse().unwrap();
@@ -376,36 +380,39 @@ mod tests {
                 };
                 tokio::join!(connect(&authority, "", Some(&encryption), None, &document), server)
             });
-            assert!(link.0.is_ok() == is_believed && link.1 == is_believed, "{link:?}");
-            if let Err(LinkError::Refused(why)) = link.0 {
+            assert!(connection.0.is_ok() == is_believed && connection.1 == is_believed, "{connection:?}");
+            if let Err(ConnectionError::Refused(why)) = connection.0 {
                 assert!(why.contains("an authority that this computer does not know"), "{why}");
             } else {
-                assert!(is_believed, "{link:?}");
+                assert!(is_believed, "{connection:?}");
             }
         }
     }
 
     #[test]
     fn only_an_answer_is_a_refusal_and_its_words_are_told() {
-        let (_, link) = connected(async |stream| drop(stream));
-        assert!(matches!(link, Err(LinkError::Unreachable(_))), "{link:?}");
+        let (_, connection) = connected(async |stream| drop(stream));
+        assert!(matches!(connection, Err(ConnectionError::Unreachable(_))), "{connection:?}");
         let answered = |answer: &'static str| {
-            let (_, link) = connected(async |mut stream| {
+            let (_, connection) = connected(async |mut stream| {
                 assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
                 stream.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.unwrap();
             });
-            link.unwrap_err()
+            connection.unwrap_err()
         };
         let refused =
             answered("403 Forbidden\r\ncontent-length: 29\r\n\r\n{\"error\":\"not known as docs\"}");
-        assert!(matches!(&refused, LinkError::Barred(why) if why == "Not known as docs."), "{refused:?}");
+        assert!(
+            matches!(&refused, ConnectionError::Barred(why) if why == "Not known as docs."),
+            "{refused:?}"
+        );
         let other = answered("404 Not Found\r\ncontent-length: 0\r\n\r\n");
         assert!(
-            matches!(&other, LinkError::Refused(why) if why.contains("no document service")),
+            matches!(&other, ConnectionError::Refused(why) if why.contains("no document service")),
             "{other:?}"
         );
         let starting = answered("502 Bad Gateway\r\ncontent-length: 0\r\n\r\n");
-        assert!(matches!(starting, LinkError::Unreachable(_)), "{starting:?}");
+        assert!(matches!(starting, ConnectionError::Unreachable(_)), "{starting:?}");
     }
 
     #[test]

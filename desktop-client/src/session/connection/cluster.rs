@@ -1,4 +1,5 @@
-//! The link to the cluster itself, by RESP. With it, editing goes on while the document service is down.
+//! The connection to the cluster itself, by RESP. With it, editing goes on while the document service is
+//! down.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -20,12 +21,12 @@ use shared::rt::time::{Duration, timeout};
 use tokio::sync::mpsc;
 
 use super::control::hold_until_deleted;
-use super::{LINK_QUEUE_MAX, Link, LinkError};
+use super::{CONNECTION_QUEUE_MAX, Connection, ConnectionError};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
 use crate::session::notice::sentence;
 use crate::session::room::{FromServer, ToServer};
 
-/// Most edits that are published at the same time. Later ones wait in the link's queue.
+/// Most edits that are published at the same time. Later ones wait in the connection's queue.
 const PUBLISHING_MAX: usize = 256;
 
 /// Most events of the channel in one turn.
@@ -38,22 +39,22 @@ type Saving = Pin<Box<dyn Future<Output = u64> + Send>>;
 ///
 /// # Errors
 ///
-/// [`LinkError::Refused`] if the address or the login is refused, [`LinkError::Unreachable`] if the cluster
-/// does not answer or the document cannot be read.
-pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Link, LinkError> {
+/// [`ConnectionError::Refused`] if the address or the login is refused, [`ConnectionError::Unreachable`] if
+/// the cluster does not answer or the document cannot be read.
+pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Connection, ConnectionError> {
     let unreachable = |error: ClientError| match error {
-        ClientError::Auth { .. } => LinkError::Refused(sentence(&error.to_string())),
-        _ => LinkError::Unreachable(error.to_string()),
+        ClientError::Auth { .. } => ConnectionError::Refused(sentence(&error.to_string())),
+        _ => ConnectionError::Unreachable(error.to_string()),
     };
     let client = Client::connect(config(url)?).await.map_err(unreachable)?;
     let opened = timeout(SYNC_DEADLINE, DocumentClient::open(&client, document)).await;
-    let opened = opened.map_err(|_| LinkError::Unreachable("the cluster does not answer".into()))?;
+    let opened = opened.map_err(|_| ConnectionError::Unreachable("the cluster does not answer".into()))?;
     let Opened { document_client, subscription, content } = opened.map_err(unreachable)?;
-    let (to_server, from_room) = mpsc::channel(LINK_QUEUE_MAX);
-    let (to_room, from_server) = mpsc::channel(LINK_QUEUE_MAX);
+    let (to_server, from_room) = mpsc::channel(CONNECTION_QUEUE_MAX);
+    let (to_room, from_server) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let document = document.clone();
     let task = task::spawn(async move {
-        let mut link = ClusterLink {
+        let mut connection = ClusterLink {
             document_client,
             kind,
             to_room,
@@ -65,22 +66,22 @@ pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Lin
         };
         let why = tokio::select! {
             biased;
-            why = link.run(content, subscription, from_room) => why,
+            why = connection.run(content, subscription, from_room) => why,
             () = hold_until_deleted(&client, &document) => {
-                let _ = link.forward(FromServer::Deleted).await;
+                let _ = connection.forward(FromServer::Deleted).await;
                 "the document was deleted"
             }
         };
-        tracing::info!(why, "the link is gone");
+        tracing::info!(why, "the connection is gone");
     });
-    Ok(Link { to_server, from_server, access: Access::of_everybody(), task })
+    Ok(Connection { to_server, from_server, access: Access::of_everybody(), task })
 }
 
 /// The configuration of the cluster client. Its deadlines are shorter than in a service, because a person
 /// waits.
-pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, LinkError> {
+pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionError> {
     let mut config: ClientConfig =
-        url.parse().map_err(|error| LinkError::Refused(format!("{url}: {error}")))?;
+        url.parse().map_err(|error| ConnectionError::Refused(format!("{url}: {error}")))?;
     config.connect_deadline = CONNECT_DEADLINE / 2;
     config.call_deadline = CONNECT_DEADLINE;
     config.reply_deadline = CONNECT_DEADLINE / 2;

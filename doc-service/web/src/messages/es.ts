@@ -1,6 +1,6 @@
 // Spanish.
 
-import type { Words } from './en'
+import type { Messages } from './en'
 import { es as formatting } from './formatting'
 import { grouped, listed } from './plain'
 
@@ -14,7 +14,7 @@ const UNITS = {
   week: ['semana', 'semanas'],
 } as const
 
-export const es: Words = {
+export const es: Messages = {
   documents: 'Documentos',
   search: 'Buscar documentos',
   newText: 'Texto nuevo',
