@@ -13,7 +13,7 @@ use axum::http::header::{
     ACCEPT, ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, IF_MATCH, VARY,
 };
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
@@ -120,11 +120,10 @@ type Asked = Result<(Task, Option<String>), HttpError>;
 /// Answers the requests for these addresses, and lets all others pass.
 pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, next: Next) -> Response {
     let uri = request.uri().clone();
-    // These belong to a document whose own name ends in such a way, as `notes/content` does.
+    // This is a read of a document whose own name ends in such a way, as `notes/content` does.
     let has_format =
         uri.query().is_some_and(|query| query.split('&').any(|part| part.starts_with("format=")));
-    let is_other = has_format || [Method::PATCH, Method::DELETE].contains(request.method());
-    match resource(uri.path()).filter(|_| !is_other) {
+    match resource(uri.path()).filter(|_| !(has_format && request.method().is_safe())) {
         Some((_, resource)) if !resource.methods().split(", ").any(|it| it == request.method()) => {
             let refusal = HttpError::method_not_allowed(format!("this address takes {}", resource.methods()));
             ([(ALLOW, resource.methods())], refusal).into_response()

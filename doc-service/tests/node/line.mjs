@@ -57,7 +57,7 @@ export class Line {
       if (/^upgrade: websocket/im.test(text)) this.sockets++
       // A service that asks nobody for a token answers only to names of its own machine.
       if (host !== '127.0.0.1') return bytes
-      return Buffer.from(text.replace(/^(host: |origin: http:\/\/)[^\r]*/gim, `$1${address}`), 'latin1')
+      return Buffer.from(text.replace(/^(host: |origin: http:\/\/(?!127))[^\r]*/gim, `$1${address}`), 'latin1')
     })
   }
 

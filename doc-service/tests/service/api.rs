@@ -130,6 +130,8 @@ fn a_refused_request_changes_nothing_and_names_the_field() {
     assert_eq!(values(&stage.service, "A1"), json!([[null]]));
     assert_eq!(read(&stage.service, "plan/content").body, "");
     assert_eq!(read(&stage.service, "plan/values/A1").status, 409);
+    let deleted = request(&stage.service, "DELETE", "/documents/shop/rows", None);
+    assert!(deleted.status == 405 && deleted.head.contains("allow: POST"), "{deleted:?}");
     assert_eq!(write(&stage.service, "nothing/rows", &[], json!({ "values": [[1]] })).status, 404);
 }
 

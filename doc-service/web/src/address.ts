@@ -31,8 +31,8 @@ export function inPath(id: string): string {
 /** Returns the path of a document's page. */
 export const pagePath = (id: string): string => PAGES + inPath(id)
 
-/** Returns the path for requests about a document, from `ROOT` on. */
-export const documentPath = (id: string): string => `/documents/${inPath(id)}`
+/** Returns the path for requests about a document, from `ROOT` on. A slash would begin a part of it. */
+export const documentPath = (id: string): string => `/documents/${encodeURIComponent(id)}`
 
 /** Returns the address of the service's WebSockets. */
 export const socketAddress = (path: string): string =>

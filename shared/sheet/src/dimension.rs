@@ -76,8 +76,10 @@ pub struct Dimension {
     own: Option<Arc<[DimensionKey]>>,
     /// All lines in order, including deleted ones.
     placed: Vec<Range<DimensionKey>>,
-    /// Number of entries in the shared array, if each is another line. They are the first lines in `placed`.
-    listed: Option<usize>,
+    /// The last lines of the shared array, among which none is there twice, as positions in `placed`.
+    tail: Range<usize>,
+    /// Number of entries before them that do not count.
+    skipped: usize,
     /// True if the shared array has a line twice, because two people moved it at the same time.
     has_repeated: bool,
     order: Arc<Order>,
@@ -122,7 +124,8 @@ impl Dimension {
             outline: Outline::default(),
             own: None,
             placed: Vec::new(),
-            listed: None,
+            tail: 0..0,
+            skipped: 0,
             has_repeated: false,
             order: Arc::default(),
         };
@@ -348,23 +351,26 @@ impl Dimension {
         // numbers. Other repeated lines come from two people who moved them.
         let mut repeated = 0;
         self.has_repeated = false;
-        let mut entries = 0;
-        for id in ids.inspect(|_| entries += 1).flatten() {
-            let line = self.intern(id);
-            if seen.len() >= self.axis.count() {
-                continue;
-            }
-            if !seen.insert(line) {
-                self.has_repeated |= line < repeated || line >= NUMBERS_END;
-                repeated = line;
-            } else {
-                match placed.last_mut() {
-                    Some(last) if last.end == line && line != NUMBERS_END => last.end += 1,
-                    _ => placed.push(line..line + 1),
+        (self.tail, self.skipped) = (0..0, 0);
+        for id in ids {
+            let line = id.map(|id| self.intern(id)).filter(|_| seen.len() < self.axis.count());
+            match line {
+                Some(line) if seen.insert(line) => {
+                    self.tail.end += 1;
+                    match placed.last_mut() {
+                        Some(last) if last.end == line && line != NUMBERS_END => last.end += 1,
+                        _ => placed.push(line..line + 1),
+                    }
+                    continue;
                 }
+                Some(line) => {
+                    self.has_repeated |= line < repeated || line >= NUMBERS_END;
+                    repeated = line;
+                }
+                None => {}
             }
+            (self.tail.start, self.skipped) = (self.tail.end, self.skipped + 1);
         }
-        self.listed = Some(entries).filter(|entries| *entries == seen.len());
         let mut numbered: Vec<Range<DimensionKey>> =
             placed.iter().filter(|lines| lines.start < NUMBERS_END).cloned().collect();
         numbered.sort_unstable_by_key(|lines| lines.start);
@@ -382,14 +388,13 @@ impl Dimension {
     /// Follows new entries of the shared array, without reading the others again. Returns false if that is
     /// not enough, because some lines are known already.
     pub(super) fn insert(&mut self, entry: usize, ids: &[Arc<str>]) -> bool {
-        let Some(listed) =
-            self.listed.filter(|listed| entry <= *listed && listed + ids.len() <= self.axis.count())
-        else {
-            return false;
+        let fits = |offset: &usize| {
+            (self.tail.start..=self.tail.end).contains(offset)
+                && self.tail.end + ids.len() <= self.axis.count()
         };
+        let Some(mut offset) = entry.checked_sub(self.skipped).filter(fits) else { return false };
         let first = NUMBERS_END + self.ids.len() as DimensionKey;
         let new = first..first + ids.len() as DimensionKey;
-        let mut offset = entry;
         let found = self
             .placed
             .iter()
@@ -410,16 +415,18 @@ impl Dimension {
                 )
             }
         }
-        self.listed = Some(listed + ids.len());
+        self.tail.end += ids.len();
         self.update_shown();
         true
     }
 
-    /// Returns the position of a line in the shared array, if it is there and no line is there twice.
+    /// Returns the position of a line in the shared array, if that is known without reading the array.
     pub(super) fn entry(&self, line: DimensionKey) -> Option<usize> {
         let at = self.placed.iter().position(|lines| lines.contains(&line))?;
         let before: usize = self.placed[..at].iter().map(ExactSizeIterator::len).sum();
-        Some(before + (line - self.placed[at].start) as usize).filter(|entry| Some(*entry) < self.listed)
+        Some(before + (line - self.placed[at].start) as usize)
+            .filter(|offset| self.tail.contains(offset))
+            .map(|offset| offset + self.skipped)
     }
 
     /// Updates the positions after a change of attributes.
@@ -477,6 +484,30 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn an_insertion_gives_the_order_of_reading_all_again(
+            numbers in proptest::collection::vec(0..9u32, 0..12),
+            places in proptest::collection::vec(any::<proptest::sample::Index>(), 1..6),
+        ) {
+            let mut ids: Vec<Arc<str>> = numbers.iter().map(|number| format!("r{number}").into()).collect();
+            let read = |ids: &[Arc<str>]| lines(&ids.iter().map(|id| &**id).collect::<Vec<_>>(), &[]);
+            let order = |of: &Dimension| (0..40).map(|at| of.id(of.at(at).unwrap()).into_owned()).collect::<Vec<_>>();
+            let mut rows = read(&ids);
+            for (n, place) in places.iter().enumerate() {
+                let (entry, new) = (place.index(ids.len() + 1), [format!("a{n}").into(), format!("b{n}").into()]);
+                ids.splice(entry..entry, new.clone());
+                if !rows.insert(entry, &new) {
+                    prop_assert!(entry + new.len() < ids.len(), "appending is always quick");
+                    rows = read(&ids);
+                }
+                prop_assert_eq!(order(&rows), order(&read(&ids)));
+                for id in &ids {
+                    let known = rows.entry(rows.line(id).unwrap());
+                    prop_assert!(known.is_none() || known == ids.iter().position(|other| other == id));
+                }
+            }
+        }
+
         #[test]
         fn every_line_stands_where_a_plain_list_has_it(
             ids in proptest::collection::vec((any::<bool>(), 0..12u8), 0..30),

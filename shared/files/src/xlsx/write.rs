@@ -32,6 +32,9 @@ const AUTHOR_UNITS_MAX: usize = 52;
 const POINTS_MAX: f64 = 409.0;
 const WIDTH_PIXELS_MAX: f64 = 1_790.0;
 
+/// Level of deflate. The usual level 6 takes a fifth of the time of an export.
+const COMPRESSION_LEVEL: u8 = 2;
+
 /// Stands before the result of a formula that is a text and looks like a number. `rust_xlsxwriter` would
 /// write a number. The mark is removed from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
@@ -63,6 +66,7 @@ pub(crate) fn write(
     let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
     let ranges = formula::names_of_ranges(&book.names);
     let mut file = rust_xlsxwriter::Workbook::new();
+    file.set_zip_compression_level(COMPRESSION_LEVEL);
     let (mut has_marks, mut merged) = (false, 0);
     for sheet in &book.sheets {
         let out = file.add_worksheet();
