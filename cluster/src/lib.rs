@@ -17,7 +17,7 @@
 //! the top down:
 //!
 //! - [`process`]: the program, from its arguments to its exit code. [`rebalance`]: spreads the slots of a
-//!   cluster evenly.
+//!   cluster evenly. [`repair`]: tells and mends damaged files.
 //! - [`start`]: starts and stops a node.
 //! - [`server`]: connections, and commands about connections and the node.
 //! - Actions on a node. [`commit`]: the one write point. [`replication`]: sends the log to replicas.
@@ -49,6 +49,7 @@ pub mod process;
 pub mod proxy;
 pub mod pubsub;
 pub mod rebalance;
+pub mod repair;
 pub mod replication;
 pub mod server;
 pub mod slot_migration;

@@ -8,6 +8,7 @@ use rustix::process::{Resource, getrlimit, setrlimit, umask};
 
 use crate::config::{Config, Settings, directives};
 use crate::rebalance::{self, Arguments};
+use crate::repair;
 use crate::start::signals::Signals;
 use crate::start::{RunningNode, background, local};
 use crate::system::logging;
@@ -22,7 +23,8 @@ rustidocs-node: a node of the cache cluster, which speaks the Redis protocol
 usage: rustidocs-node [FILE.conf] [--NAME VALUE…]…     runs a node until SIGTERM
        rustidocs-node local [OPTIONS]                  runs several that form a cluster
        rustidocs-node rebalance --cluster HOST:PORT    spreads the slots of a cluster evenly
-       rustidocs-node [local | rebalance] --help
+       rustidocs-node check DIR, repair DIR            tell and mend damaged files
+       rustidocs-node [local | rebalance | repair] --help
        rustidocs-node --version
 
 Names and files are those of redis-server. Some that matter, with what holds without them:
@@ -50,6 +52,11 @@ pub fn main(args: impl Iterator<Item = String>) -> ExitCode {
     if args.next_if_eq("rebalance").is_some() {
         return run_rebalance(args);
     }
+    if let Some(task) = args.next_if(|task| task == "check" || task == "repair") {
+        let ran = repair::run(task == "repair", &args.collect::<Vec<_>>());
+        let is_sound = ran.inspect_err(|why| eprintln!("rustidocs-node {task}: {why}")).unwrap_or(false);
+        return if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE };
+    }
     let ran = if args.next_if_eq("local").is_some() { run_local(args) } else { run(args) };
     match ran {
         Ok(()) => ExitCode::SUCCESS,
@@ -66,7 +73,8 @@ pub fn main(args: impl Iterator<Item = String>) -> ExitCode {
 /// The text to print instead of running anything: help or the version.
 fn asked(args: &[String]) -> Option<String> {
     let first = args.first().map(String::as_str);
-    let rest = if matches!(first, Some("local" | "rebalance")) { &args[1..] } else { args };
+    let rest =
+        if matches!(first, Some("local" | "rebalance" | "check" | "repair")) { &args[1..] } else { args };
     // No setting has this name, so it counts at any place. The short forms could also be the value of a
     // setting.
     let has = |long: &str, short: &str| {
@@ -77,6 +85,7 @@ fn asked(args: &[String]) -> Option<String> {
         _ if !has("--help", "-h") => None,
         Some("local") => Some(local::arguments::USAGE.to_owned()),
         Some("rebalance") => Some(rebalance::arguments::USAGE.to_owned()),
+        Some("check" | "repair") => Some(repair::USAGE.to_owned()),
         _ => Some(USAGE.to_owned()),
     }
 }

@@ -65,11 +65,14 @@ pub struct Config {
     /// True if recovery cuts off the torn end that a crash left in a log. If false, a torn end is damage
     /// (`aof-load-truncated`).
     pub cut_torn: bool,
+    /// Damaged ranges that are left alone. They seem empty, and nothing may be appended to them.
+    pub skipped: Vec<usize>,
 }
 
 impl Config {
     /// Redis's defaults, in this directory.
     pub fn new(dir: impl Into<PathBuf>) -> Config {
-        Config { dir: dir.into(), fsync: Fsync::EverySecond, rewriting: Rewriting::default(), cut_torn: true }
+        let (fsync, rewriting) = (Fsync::EverySecond, Rewriting::default());
+        Config { dir: dir.into(), fsync, rewriting, cut_torn: true, skipped: Vec::new() }
     }
 }

@@ -8,11 +8,22 @@ use shared::limits::RANGES;
 #[derive(Debug, Clone)]
 pub(crate) struct Layout {
     dir: PathBuf,
+    /// Damaged ranges. Empty ones stand in for them, so that their files stay as they are.
+    skipped: Vec<usize>,
 }
 
 impl Layout {
     pub(crate) fn new(dir: &Path) -> Layout {
-        Layout { dir: dir.to_path_buf() }
+        Layout { dir: dir.to_path_buf(), skipped: Vec::new() }
+    }
+
+    pub(crate) fn without(self, ranges: &[usize]) -> Layout {
+        Layout { skipped: ranges.to_vec(), ..self }
+    }
+
+    /// Folder of the empty ranges that stand in for damaged ones.
+    pub(crate) fn stand_ins(&self) -> PathBuf {
+        self.dir.join("stand-ins")
     }
 
     pub(crate) fn dir(&self) -> &Path {
@@ -55,7 +66,9 @@ impl Layout {
 
     pub(crate) fn range(&self, range: usize) -> RangeFolder {
         debug_assert!(range < RANGES);
-        RangeFolder { path: self.dir.join(format!("range-{range:02}")), range }
+        let (name, stands_in) = (format!("range-{range:02}"), self.skipped.contains(&range));
+        let path = if stands_in { self.stand_ins().join(name) } else { self.dir.join(name) };
+        RangeFolder { path, range, stands_in }
     }
 }
 
@@ -64,6 +77,8 @@ impl Layout {
 pub(crate) struct RangeFolder {
     pub(crate) path: PathBuf,
     pub(crate) range: usize,
+    /// True if the folder only stands in for that of a damaged range.
+    pub(crate) stands_in: bool,
 }
 
 impl RangeFolder {

@@ -32,7 +32,7 @@
 //!   base.
 //! - `atomic`: writes over several slots. `dependency`: the items that bind their parts together.
 //! - `base`: writer and reader of a base.
-//! - `recovery`: opens a directory as a store; [`RecoveryReport`].
+//! - `recovery`: opens a directory as a store; [`RecoveryReport`]. [`check`] and [`repair`] deal with damage.
 //! - `follow`: followers of the log. `history`: the primaries that wrote it. `receive`: a range that comes
 //!   from another node. `unapplied`: the log of such a range.
 //! - `generation`: progress of writing and syncing. `sync`: group commit, in the `journal` or in the logs
@@ -101,6 +101,7 @@ pub use log::rewrite::{Rewrite, RewriteStep, SlotDump};
 pub use log::writer::Writer;
 pub use range::RangeStatus;
 pub use receive::Receive;
+pub use recovery::repair::{Damage, Remedy, Repaired, check, repair, slots_of};
 pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail};
 pub use store::{Status, Store};
 pub use store_id::StoreId;

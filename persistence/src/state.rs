@@ -37,6 +37,8 @@ pub(crate) struct Core {
     pub(crate) wanted_durable: AtomicU64,
     /// True while an fsync runs.
     pub(crate) syncing: AtomicBool,
+    /// True if the syncer is to remove the journal.
+    pub(crate) drop_journal: AtomicBool,
     pub(crate) writer_signal: Signal,
     pub(crate) syncer_signal: Signal,
     pub(crate) stop_writer: AtomicBool,

@@ -78,7 +78,7 @@ impl Store {
     /// [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], [`Error::Replay`]: no file that counts was
     /// changed. [`Error::Io`].
     pub fn open(config: &Config, replay: &impl Replay) -> Result<(Store, RecoveryReport), Error> {
-        let layout = Layout::new(&config.dir);
+        let layout = Layout::new(&config.dir).without(&config.skipped);
         let (lock, recovered, report) = recovery::open(&layout, config.cut_torn, replay)?;
         let history = recovery::history(&layout)?;
         let id = recovery::id(&layout)?;
@@ -102,6 +102,7 @@ impl Store {
             writer_signal: Signal::default(),
             syncer_signal: Signal::default(),
             syncing: AtomicBool::new(false),
+            drop_journal: AtomicBool::new(false),
             stop_writer: AtomicBool::new(false),
             stop_syncer: AtomicBool::new(false),
             #[cfg(feature = "sim")]
@@ -335,6 +336,13 @@ impl Store {
                 RewriteStep::Done(report) => return Ok(report),
             }
         }
+    }
+
+    /// Has the journal removed soon, with the old writes that it still holds. The next group commit makes a
+    /// new one.
+    pub fn drop_journal(&self) {
+        self.owner.core.drop_journal.store(true, Ordering::Release);
+        self.owner.core.syncer_signal.raise(Urgency::Now);
     }
 
     /// End of the log stream of each range, including everything that is not written yet.

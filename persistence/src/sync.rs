@@ -55,6 +55,7 @@ impl Syncer {
     pub fn step(&mut self, now: Instant) -> Result<When, Error> {
         self.core.syncer_signal.clear();
         self.core.poison.check()?;
+        self.drop_journal_if_asked()?;
         let (written, durable) = (self.core.written.reached(), self.core.durable.reached());
         if written == durable {
             return Ok(When::Woken);
@@ -96,7 +97,7 @@ impl Syncer {
             }
         };
         self.sync(generation, true, &mut tell)?;
-        Ok(When::Woken)
+        self.drop_journal_if_asked().map(|()| When::Woken)
     }
 
     /// Begins to write bytes to the disk before anybody waits for them, so that a later fsync is short.
@@ -110,6 +111,17 @@ impl Syncer {
     pub(crate) fn sync_now(&mut self) -> Result<(), Error> {
         self.core.poison.check()?;
         self.sync(self.core.written.reached(), false, &mut || ())?;
+        self.remove_journal()
+    }
+
+    fn drop_journal_if_asked(&mut self) -> Result<(), Error> {
+        if self.core.drop_journal.swap(false, Ordering::AcqRel) {
+            self.remove_journal().inspect_err(|error| self.core.poison(error))?;
+        }
+        Ok(())
+    }
+
+    fn remove_journal(&mut self) -> Result<(), Error> {
         let Some(journal) = self.journal.take() else { return Ok(()) };
         self.sync_all(&journal.behind()).inspect_err(|error| self.core.poison(error))?;
         journal.remove()

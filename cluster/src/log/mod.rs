@@ -1,7 +1,8 @@
 //! The log of a node: appends effects, and rewrites ranges that have grown.
 //!
-//! - [`replay`]: restores the keys from it.
+//! - [`replay`]: restores the keys from it. [`damage`]: ranges that cannot be restored.
 
+pub mod damage;
 pub mod replay;
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -24,6 +25,10 @@ const REWRITE_LOOK_MS: u64 = 500;
 /// The log of a node. Without `appendonly` it stores nothing.
 pub struct Log {
     store: Option<Store>,
+    /// The ranges that are not served.
+    damaged: Vec<usize>,
+    /// Counts the calls of BGREWRITEAOF.
+    asks: AtomicU64,
     /// Ranges that BGREWRITEAOF wants to rewrite, one bit each.
     asked: AtomicU32,
     /// Ranges whose last rewrite failed, one bit each.
@@ -35,15 +40,21 @@ pub struct Log {
 }
 
 impl Log {
-    /// Opens the log with these settings, and replays its contents.
+    /// Opens the log with these settings, and replays its contents, except those of the `damaged` ranges.
     ///
     /// # Errors
     ///
     /// The folder is in use, a file cannot be read or written, is damaged or has an unknown version, or an
     /// entry cannot be replayed.
-    pub fn open(config: &Config, replay: &KeyspaceReplay<'_>) -> Result<Log, persistence::Error> {
+    pub fn open(
+        config: &Config,
+        damaged: Vec<usize>,
+        replay: &KeyspaceReplay<'_>,
+    ) -> Result<Log, persistence::Error> {
         let mut log = Log {
             store: None,
+            damaged,
+            asks: AtomicU64::new(0),
             asked: AtomicU32::new(0),
             rewrite_failed: AtomicU32::new(0),
             saved_s: AtomicU64::new(time::now_ms() / 1_000),
@@ -53,10 +64,11 @@ impl Log {
             return Ok(log);
         }
         let store_config = persistence::Config {
-            dir: config.dir.join(&config.appenddirname),
+            dir: damage::folder(config),
             fsync: fsync(config.appendfsync),
             rewriting: rewriting(config),
             cut_torn: config.load_truncated,
+            skipped: log.damaged.clone(),
         };
         let (store, report) = Store::open(&store_config, replay)?;
         for torn in report.torn() {
@@ -144,6 +156,7 @@ impl Log {
 
     /// Starts the rewrite of all ranges, one after another: BGREWRITEAOF.
     pub fn ask_rewrite(&self) {
+        self.asks.fetch_add(1, Ordering::AcqRel);
         self.asked.store((1 << RANGES) - 1, Ordering::Release);
     }
 
@@ -198,8 +211,15 @@ impl Log {
                 time::sleep(Duration::from_millis(REWRITE_LOOK_MS)).await;
                 continue;
             };
+            let asks = self.asks.load(Ordering::Acquire);
             self.rewrite(store, keyspace, range);
-            self.asked.fetch_and(!(1 << range), Ordering::AcqRel);
+            // After BGREWRITEAOF no file has a key that was deleted before it: neither this base nor the
+            // journal.
+            if asks == self.asks.load(Ordering::Acquire)
+                && self.asked.fetch_and(!(1 << range), Ordering::AcqRel) == 1 << range
+            {
+                store.drop_journal();
+            }
             // Gives the runtime a chance to end this task when the node stops.
             time::sleep(Duration::ZERO).await;
         }

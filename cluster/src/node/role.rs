@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use persistence::Store;
+use persistence::{History, Store};
 use shared::limits::{PARTITIONS, RANGES};
 use shared::slot::Slot;
 use tokio::sync::watch;
@@ -245,9 +245,12 @@ impl Replication {
             let _written = store.wait_written_blocking(generation);
             self.feeds.begin(generation);
             // If the disk is too full for this, clients can still read, but replicas are refused.
-            let recorded = give_up_parts(store, keyspace)
-                .and_then(|()| store.set_history(store.history().continued(store.ends())));
-            self.is_author.store(recorded.is_ok(), Ordering::Relaxed);
+            let recorded = give_up_parts(store, keyspace).and_then(|()| {
+                // The end of a damaged log is not known. So no replica can go on where it was.
+                let history = store.history().continued(store.ends());
+                store.set_history(if log.is_damaged() { History::default() } else { history })
+            });
+            self.is_author.store(recorded.is_ok() && !log.is_damaged(), Ordering::Relaxed);
             if let Err(error) = recorded {
                 tracing::warn!(%error, "cannot record who writes the log from here on: no replica is taken");
             }

@@ -99,6 +99,12 @@ pub async fn run(node: Arc<Node>) {
                     return;
                 }
             }
+            Role::Replica { .. } if node.log.is_damaged() => {
+                tracing::error!("a node with damaged files follows no primary: start it again, and it does");
+                if roles.changed().await.is_err() {
+                    return;
+                }
+            }
             Role::Replica { source, may_replace } => {
                 // In a cluster, the primary may have a new address, or another node may be primary.
                 let source = node.my_primary().unwrap_or(source);

@@ -442,6 +442,9 @@ impl<'b> RequestBatch<'b> {
             self.check_covers_cluster(spec, session)?;
         }
         self.node.check_state(spec, &self.config)?;
+        if self.node.log.is_damaged() {
+            self.node.log.check_damage(spec, args)?;
+        }
         if session.protocol == Protocol::Resp2 && !spec.has(flag::WHILE_SUBSCRIBED) && session.subscribed() {
             return Err(CommandError::WhileSubscribed(spec.name));
         }

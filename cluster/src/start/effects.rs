@@ -20,7 +20,7 @@ impl Host for Node {
         LogStatus {
             store: Some(store.id()),
             offset: store.ends().iter().sum(),
-            whole: !(0..RANGES).any(|range| store.is_receiving(range)),
+            whole: !self.log.is_damaged() && !(0..RANGES).any(|range| store.is_receiving(range)),
             failed: store.check().is_err(),
             followers: self.replication.feeds.followers(store),
         }

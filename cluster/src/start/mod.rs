@@ -27,8 +27,8 @@ use crate::command::Clock;
 use crate::config::notify::Classes;
 use crate::config::{Config, Settings};
 use crate::keyspace::Keyspace;
-use crate::log::Log;
 use crate::log::replay::KeyspaceReplay;
+use crate::log::{Log, damage};
 use crate::node::Node;
 use crate::node::clients::Clients;
 use crate::node::migrations::SlotMigrations;
@@ -128,10 +128,13 @@ impl RunningNode {
         } else {
             (Arc::new(ClusterView::alone()), None)
         };
-        let keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
-        // Effects in the log are from the past, so they send no notifications.
-        let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), &config) };
-        let log = Log::open(&config, &KeyspaceReplay { keyspace: &keyspace, pubsub: &pubsub, clock })?;
+        let has_copy = bus.as_ref().map_or(config.replicaof.is_some(), |bus| has_copy(bus));
+        let (keyspace, log) = match load(&config, &pubsub, Vec::new()) {
+            Err(persistence::Error::Damaged { .. }) => {
+                load(&config, &pubsub, damage::mend(&config, has_copy)?)?
+            }
+            loaded => loaded?,
+        };
         // In a cluster, each attempt to connect asks for the primary's address.
         let unknown = Source { host: String::new(), port: 0 };
         let replicates = bus.as_ref().is_some_and(|bus| bus.is_replica());
@@ -224,6 +227,28 @@ impl RunningNode {
         tracing::info!("bye bye...");
         Ok(())
     }
+}
+
+/// Reads the keys from the log, except those of the `damaged` ranges.
+fn load(
+    config: &Config,
+    pubsub: &PubSub,
+    damaged: Vec<usize>,
+) -> Result<(Keyspace, Log), persistence::Error> {
+    let keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
+    // Effects in the log are from the past, so they send no notifications.
+    let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), config) };
+    let log = Log::open(config, damaged, &KeyspaceReplay { keyspace: &keyspace, pubsub, clock })?;
+    Ok((keyspace, log))
+}
+
+/// Returns true if another node of the shard has all that was saved here.
+fn has_copy(bus: &Bus) -> bool {
+    let me = bus.my_id();
+    bus.is_replica()
+        || bus.read(|engine| {
+            engine.topology().primary_state.as_ref().is_some_and(|it| !it.waits_for(me).is_empty())
+        })
 }
 
 /// Starts the node in a cluster: the one in its `nodes.conf`, or a new one. The bus has a thread of its own,

@@ -394,3 +394,25 @@ fn what_is_answered_at_all_is_on_every_replica_also_on_one_that_has_left_the_set
     on_all("again");
     assert_eq!(all.say(&format!("GET {key}")), "$again");
 }
+
+#[test]
+fn a_primary_with_a_flipped_bit_gets_its_range_back_from_its_replica() {
+    let mut cluster = in_sync();
+    let primary = cluster.owner_of("{t}");
+    let mut client = raw(cluster.node(primary));
+    (0..5).for_each(|number| save(&mut client, &format!("{{t}}{number}"), "a saved value"));
+    let wanted = contents(&mut client);
+    cluster.node_mut(primary).kill();
+    let manifest = cluster.node(primary).dir().join("appendonlydir/range-15/manifest");
+    let mut bytes = std::fs::read(&manifest).unwrap();
+    bytes[30] ^= 1;
+    std::fs::write(manifest, bytes).unwrap();
+    cluster.node_mut(primary).start();
+    wait::until("it follows its replica", || {
+        replication(cluster.node(primary), "master_link_status:") == "up"
+    });
+    let mut client = raw(cluster.node(primary));
+    client.say("READONLY");
+    wait::until("it has all again", || client.say("DBSIZE") == ":5");
+    assert_eq!(contents(&mut client), wanted);
+}

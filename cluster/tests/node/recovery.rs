@@ -5,6 +5,7 @@ use shared::slot::Slot;
 use shared::testing::{Process, binary, wait};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
@@ -245,24 +246,54 @@ fn place_of(bytes: &[u8], text: &str) -> usize {
     bytes.windows(text.len()).position(|window| window == text.as_bytes()).unwrap()
 }
 
+/// Starts the node on damaged files of `{t}`, and kills it again. Returns its output.
+fn damaged(server: &mut Server) -> String {
+    server.node.start();
+    let mut client = server.connect();
+    for refused in ["GET {t}0", "SET {t}0 x", "MGET other {t}0", "DBSIZE", "SCAN 0", "FLUSHALL", "REPLSYNC 1"]
+    {
+        assert_eq!(
+            client.say(refused),
+            "-DAMAGED The files of the slots 15360-16383 need a repair",
+            "{refused}"
+        );
+    }
+    assert_eq!((client.say("SET other v"), client.say("WAITAOF 1 0 0")), ("+OK".into(), SAVED.into()));
+    assert_eq!(server.info("persistence", "aof_damaged_slots"), "15360-16383");
+    let said = server.node.process().unwrap().log();
+    server.node.kill();
+    said
+}
+
+/// Runs `check` or `repair` on the files of the node. Returns true if it succeeds, and its output.
+fn offline(task: &str, server: &Server) -> (bool, String) {
+    let ran = Command::new(binary::ours(binary::NODE)).arg(task).arg(server.node.dir()).output().unwrap();
+    (ran.status.success(), String::from_utf8(ran.stdout).unwrap())
+}
+
 #[test]
-fn damage_in_the_middle_is_refused_with_the_file_and_the_place() {
+fn with_damage_in_one_range_the_others_are_served_until_the_repair() {
     let (mut server, log) = with_records();
-    let whole = fs::read(&log).unwrap();
-    let mut damaged = whole.clone();
-    let at = place_of(&whole, "value-9-of-twenty");
-    damaged[at] ^= 1;
-    fs::write(&log, &damaged).unwrap();
-    let said = refused(&server);
-    assert!(said.contains(&format!("{}: damaged at byte ", log.display())), "{said}");
-    let place: usize =
-        said.split("damaged at byte ").nth(1).unwrap().split(':').next().unwrap().parse().unwrap();
-    let before = place_of(&whole, "value-8-of-twenty");
-    assert!(place > before && place <= at, "the record of the byte {at} begins at {place}?");
-    // The failed start changed nothing. With the right bytes, all data is there again.
-    fs::write(&log, &whole).unwrap();
+    let mut bytes = fs::read(&log).unwrap();
+    let (before, at) = (place_of(&bytes, "value-8-of-twenty"), place_of(&bytes, "value-9-of-twenty"));
+    bytes[at] ^= 1;
+    fs::write(&log, &bytes).unwrap();
+    // The journal has the right bytes.
     server.node.start();
     assert_eq!(server.connect().say("DBSIZE"), ":20");
+    server.node.kill();
+    fs::write(&log, &bytes).unwrap();
+    let start = format!("slots 15360-16383: {}: damaged at byte ", log.display());
+    assert!(damaged(&mut server).contains(&start));
+    let (is_sound, said) = offline("check", &server);
+    let place: usize = said.strip_prefix(&start).unwrap().split(':').next().unwrap().parse().unwrap();
+    assert!(!is_sound && place > before && place <= at, "{said}");
+    assert_eq!(fs::read(&log).unwrap(), bytes);
+    let (is_sound, said) = offline("repair", &server);
+    assert!(is_sound && said.contains(&format!("Lost: the last {} bytes", bytes.len() - place)), "{said}");
+    server.node.start();
+    assert_eq!(server.connect().say("GET {t}8"), "$value-8-of-twenty");
+    assert_eq!(server.connect().say("DBSIZE"), ":10");
 }
 
 /// Removes the journal. The disk is then as after a power failure, if no client had waited for it.
@@ -308,41 +339,41 @@ fn a_torn_end_is_cut_off_and_told() {
 #[test]
 fn a_foreign_file_in_the_place_of_a_log_is_refused_and_left_as_it_is() {
     let (mut server, log) = with_records();
+    without_journal(&server);
     let whole = fs::read(&log).unwrap();
     let letter = b"This is fifty-five bytes of a letter to somebody else.\n";
     for foreign in [&letter[..], &[&whole[..], letter].concat()] {
         fs::write(&log, foreign).unwrap();
         let at = foreign.len() - letter.len();
-        let said = refused(&server);
+        let said = damaged(&mut server);
         assert!(said.contains(&format!("{}: damaged at byte {at}: ", log.display())), "{said}");
         assert_eq!(fs::read(&log).unwrap(), foreign);
     }
     fs::write(&log, &whole).unwrap();
     server.node.start();
-    assert_eq!(server.connect().say("DBSIZE"), ":20");
+    assert_eq!(server.connect().say("DBSIZE"), ":21");
     // After the start, the node knows the length of its log. So it also notices that an empty file lacks
     // everything.
     server.node.kill();
     fs::write(&log, b"").unwrap();
-    let said = refused(&server);
+    let said = damaged(&mut server);
     assert!(said.contains(&log.display().to_string()) && said.contains("durable up to"), "{said}");
 }
 
 #[test]
-fn a_missing_file_and_a_damaged_header_are_refused_by_name() {
-    let (server, log) = with_records();
+fn a_missing_file_and_a_damaged_manifest_are_told_by_name() {
+    let (mut server, log) = with_records();
     let whole = fs::read(&log).unwrap();
+    without_journal(&server);
     fs::remove_file(&log).unwrap();
-    assert!(refused(&server).contains(&log.display().to_string()));
-    let mut header = whole.clone();
-    header[9] ^= 1;
-    fs::write(&log, header).unwrap();
-    let said = refused(&server);
-    assert!(said.contains(&log.display().to_string()) && !said.contains("panicked"), "{said}");
+    assert!(damaged(&mut server).contains(&log.display().to_string()));
     fs::write(&log, whole).unwrap();
     let manifest = log.with_file_name("manifest");
     fs::write(&manifest, "rustidocs range manifest 1\nrange 99\n").unwrap();
-    assert!(refused(&server).contains(&manifest.display().to_string()));
+    assert!(damaged(&mut server).contains(&manifest.display().to_string()));
+    assert!(offline("repair", &server).1.contains("Nothing is lost."));
+    server.node.start();
+    assert_eq!(server.connect().say("DBSIZE"), ":21");
 }
 
 #[test]

@@ -106,7 +106,7 @@ fn open(folder: &RangeFolder, path: &Path, number: u64, length: u64) -> Result<R
     }
 }
 
-fn cuts_of(bytes: &[u8]) -> Option<Vec<u64>> {
+pub(crate) fn cuts_of(bytes: &[u8]) -> Option<Vec<u64>> {
     let (cuts, rest) = bytes.as_chunks::<8>();
     rest.is_empty().then(|| cuts.iter().map(|cut| u64::from_le_bytes(*cut)).collect())
 }

@@ -120,6 +120,19 @@ pub(super) fn pieces(journal: &[u8]) -> Result<Vec<Piece<'_>>, BadJournal> {
     Ok(pieces)
 }
 
+/// The pieces of all valid records, of whichever pass. An increment only grows, so each of them is right.
+pub(super) fn all_pieces(journal: &[u8]) -> Vec<Piece<'_>> {
+    let (mut pieces, mut at) = (Vec::new(), FIRST_RECORD as usize);
+    while at < journal.len() {
+        let payload = record(journal, at).map_or(&[][..], |(_, payload)| payload);
+        pieces.extend(
+            Items::new(payload).map_while(Result::ok).filter_map(|it| Piece::decode(it.slot, it.bytes)),
+        );
+        at += (RECORD_HEADER_BYTES + payload.len()).next_multiple_of(PAGE_BYTES);
+    }
+    pieces
+}
+
 /// The pass that counts: the later of those with a valid header.
 fn last_pass(journal: &[u8]) -> Result<u64, BadJournal> {
     let headers = [0, 1].map(|pass| {

@@ -7,12 +7,13 @@ use std::path::PathBuf;
 
 use shared::rt::fs::{self, File, FileExt, OpenOptions};
 
-use super::format::{BadJournal, Piece, pieces};
+use super::format::{BadJournal, Piece, all_pieces, pieces};
 use crate::disk;
 use crate::error::{Doing, Error};
 use crate::header::VERSION;
 use crate::layout::Layout;
 use crate::manifest::Manifest;
+use crate::recovery::salvage::copy_aside;
 
 /// Writes every piece to its increment, makes the increments durable, and removes the journal. A second run
 /// has the same result.
@@ -48,6 +49,26 @@ pub(crate) fn redo(layout: &Layout) -> Result<(), Error> {
     }
     if redone > 0 {
         tracing::info!(bytes = redone, "the journal held what a crash kept from the logs");
+    }
+    remove_if_there(layout, true)
+}
+
+/// Writes every piece that can be read to its increment, whatever stands there, and removes the journal. A
+/// copy of each increment stays beside it. What is still wrong with an increment is found when it is read.
+pub(crate) fn redo_all(layout: &Layout) -> Result<(), Error> {
+    let journal = fs::read(layout.journal()).doing("cannot read", &layout.journal())?;
+    let mut pieces = all_pieces(&journal);
+    pieces.sort_by_key(|piece| (piece.range, piece.number, piece.at));
+    for pieces in pieces.chunk_by(|a, b| (a.range, a.number) == (b.range, b.number)) {
+        let path = layout.range(pieces[0].range).log(pieces[0].number);
+        let file = match OpenOptions::new().write(true).open(&path) {
+            // Its range was rewritten since, or is damaged anyway.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            opened => opened.doing("cannot open for writing", &path)?,
+        };
+        copy_aside(&path)?;
+        pieces.iter().try_for_each(|it| file.write_all_at(it.bytes, it.at)).doing("cannot write", &path)?;
+        disk::sync_all(&file, &path)?;
     }
     remove_if_there(layout, true)
 }

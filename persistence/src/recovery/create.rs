@@ -51,6 +51,21 @@ pub(super) fn store(layout: &Layout) -> Result<(), Error> {
         refuse_orphans(layout, &layout.range(range))?;
     }
     in_parallel(0..RANGES, |range| create_range(&layout.range(range)))?;
+    write_format(layout)
+}
+
+/// Makes the empty ranges that stand in for damaged ones, in the place of those of an earlier start.
+pub(super) fn stand_ins(layout: &Layout) -> Result<(), Error> {
+    if is_dir(&layout.stand_ins()) {
+        fs::remove_dir_all(layout.stand_ins()).doing("cannot remove", &layout.stand_ins())?;
+    }
+    (0..RANGES)
+        .map(|range| layout.range(range))
+        .filter(|it| it.stands_in)
+        .try_for_each(|it| create_range(&it))
+}
+
+pub(super) fn write_format(layout: &Layout) -> Result<(), Error> {
     let new = layout.dir().join("format.new");
     write_durably(&new, format!("{FORMAT_TITLE}{FORMAT_VERSION}\n").as_bytes())?;
     disk::rename(&new, &layout.format())?;

@@ -5,10 +5,13 @@
 //! - [`range`]: recovers one range.
 //! - [`create`]: makes a store.
 //! - [`report`]: what recovery found.
+//! - [`repair`]: finds and mends damage. [`salvage`]: mends one range.
 
 mod create;
 mod range;
+pub(crate) mod repair;
 mod report;
+pub(crate) mod salvage;
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -94,14 +97,23 @@ pub(crate) fn open(
     cut_torn: bool,
     replay: &impl Replay,
 ) -> Result<(DirectoryLock, Vec<Recovered>, RecoveryReport), Error> {
-    let began = Instant::now();
     create::directory(layout.dir())?;
     let lock = DirectoryLock::take(layout)?;
+    recover(layout, cut_torn, replay).map(|(recovered, report)| (lock, recovered, report))
+}
+
+fn recover(
+    layout: &Layout,
+    cut_torn: bool,
+    replay: &impl Replay,
+) -> Result<(Vec<Recovered>, RecoveryReport), Error> {
+    let began = Instant::now();
     match fs::read(layout.format()) {
         Ok(bytes) => create::check_format(layout, &bytes)?,
         Err(error) if error.kind() == ErrorKind::NotFound => create::store(layout)?,
         Err(error) => return Err(error).doing("cannot read", &layout.format()),
     }
+    create::stand_ins(layout)?;
     redo(layout)?;
     let mut ranges = in_parallel(0..RANGES, |range| range::survey(layout.range(range)))?;
     if !is_incomplete(layout)? {
@@ -111,7 +123,7 @@ pub(crate) fn open(
     in_parallel(&mut ranges, |range| range::sync(range, cut_torn))?;
     let recovered = in_parallel(ranges, range::settle)?;
     let ranges = recovered.iter().map(|recovered| recovered.report.clone()).collect();
-    Ok((lock, recovered, RecoveryReport { ranges, elapsed: began.elapsed() }))
+    Ok((recovered, RecoveryReport { ranges, elapsed: began.elapsed() }))
 }
 
 /// Returns true if the store has the mark of [`Store::mark_incomplete`](crate::Store::mark_incomplete).
@@ -136,18 +148,21 @@ pub(crate) fn history(layout: &Layout) -> Result<History, Error> {
 /// Reads the name of a store. A store without a name gets one.
 pub(crate) fn id(layout: &Layout) -> Result<StoreId, Error> {
     let path = layout.id();
-    match fs::read_to_string(&path) {
-        Ok(text) => text.parse().map_err(|_| Error::damaged(&path, 0, "not the id of a store")),
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            let id = StoreId::random();
-            let new = layout.dir().join("id.new");
-            write_durably(&new, format!("{id}\n").as_bytes())?;
-            disk::rename(&new, &path)?;
-            disk::sync_dir(layout.dir())?;
-            Ok(id)
-        }
+    match fs::read(&path) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes)
+            .parse()
+            .map_err(|_| Error::damaged(&path, 0, "not the id of a store")),
+        Err(error) if error.kind() == ErrorKind::NotFound => write_id(layout),
         Err(error) => Err(error).doing("cannot read", &path),
     }
+}
+
+/// Gives a store a new name.
+fn write_id(layout: &Layout) -> Result<StoreId, Error> {
+    let (id, new) = (StoreId::random(), layout.dir().join("id.new"));
+    write_durably(&new, format!("{id}\n").as_bytes())?;
+    disk::rename(&new, &layout.id())?;
+    disk::sync_dir(layout.dir()).map(|()| id)
 }
 
 /// Runs the job for every range, on as many threads as there are processors. If several fail, returns the

@@ -52,11 +52,13 @@ pub(super) fn drop_torn_writes(ranges: &mut [Recovering]) {
     if ranges.iter().any(|range| range.manifest.receiving) {
         return;
     }
-    let ends: Offsets = std::array::from_fn(|range| ranges[range].walked.end);
+    // The end of a damaged log is not known, and no other log is cut for it.
+    let end = |range: &Recovering| if range.folder.stands_in { u64::MAX } else { range.walked.end };
+    let ends: Offsets = std::array::from_fn(|range| end(&ranges[range]));
     let dependencies: Vec<_> = ranges.iter().map(|range| range.dependencies.as_slice()).collect();
     let ends = dependency::whole_ends(ends, &dependencies);
     for (range, end) in ranges.iter_mut().zip(ends) {
-        range.walked.end_at(end);
+        range.walked.end_at(end.min(range.walked.end));
     }
 }
 
@@ -190,7 +192,7 @@ fn note_end(folder: &RangeFolder, manifest: &mut Manifest, end: u64) -> Result<(
 
 /// Returns an error if the manifest misses an increment. An increment gets its first byte only after a
 /// manifest has named it. So a newer one that has bytes and no name there was lost from the manifest.
-fn refuse_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<(), Error> {
+pub(super) fn refuse_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<(), Error> {
     for path in files(folder)? {
         if let Named::Log(number) = named(&path)
             && manifest.logs.first().is_some_and(|first| number > *first)
@@ -222,7 +224,7 @@ fn remove_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<PathB
 }
 
 /// The files in the folder of a range, sorted by name.
-fn files(folder: &RangeFolder) -> Result<Vec<PathBuf>, Error> {
+pub(super) fn files(folder: &RangeFolder) -> Result<Vec<PathBuf>, Error> {
     let entries = fs::read_dir(&folder.path).doing("cannot read", &folder.path)?;
     let paths = entries.map(|entry| entry.map(|entry| entry.path()));
     let mut paths = paths.collect::<Result<Vec<_>, _>>().doing("cannot read", &folder.path)?;
@@ -230,6 +232,6 @@ fn files(folder: &RangeFolder) -> Result<Vec<PathBuf>, Error> {
     Ok(paths)
 }
 
-fn named(path: &Path) -> Named {
+pub(super) fn named(path: &Path) -> Named {
     Named::of(&path.file_name().unwrap_or_default().to_string_lossy())
 }

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use persistence::{Error, Store};
+use persistence::{Config, Error, Remedy, Store, check, repair};
 
 use crate::folder::Folder;
 use crate::model::{Keyspace, State, open, quiet, slot};
@@ -138,4 +138,81 @@ fn a_tail_is_not_torn_if_a_later_increment_holds_anything() {
     let Err(Error::Damaged { file, offset, what }) = open(&quiet(&folder)).map(drop) else { panic!("taken") };
     assert_eq!((file, what.ends_with("a later increment holds something")), (before, true));
     assert!(offset > 32 && offset < whole.len() as u64);
+}
+
+/// Returns copies of a store, each with one flipped bit in one file, and the name of that file.
+fn flipped(folder: &Folder) -> impl Iterator<Item = (Folder, String)> {
+    let mut paths = files(folder);
+    paths.extend(["id", "history", "journal"].map(|name| folder.path().join(name)));
+    paths.into_iter().filter_map(|path| Some((fs::read(&path).ok()?, path))).flat_map(move |(whole, path)| {
+        // Behind its records, a journal has only zeros.
+        let used = whole.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+        let name = path.strip_prefix(folder.path()).unwrap().to_owned();
+        [3, used / 3, used * 2 / 3].into_iter().map(move |at| {
+            let (copy, mut bytes) = (folder.copy(), whole.clone());
+            bytes[at] ^= 0x80;
+            fs::write(copy.path().join(&name), bytes).unwrap();
+            (copy, format!("{}@{at}", name.display()))
+        })
+    })
+}
+
+#[test]
+fn a_flipped_bit_in_any_file_is_found_spares_the_other_ranges_and_is_repaired() {
+    let (folder, states) = make();
+    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+    let whole = keyspace.state();
+    store.set_history(store.history().continued(store.ends())).unwrap();
+    keyspace.add(&store, slot(5_000), 7).unwrap();
+    store.close().unwrap();
+    drop(store);
+    assert!(check(folder.path()).unwrap().is_empty());
+    for (copy, what) in flipped(&folder) {
+        let in_range = what.starts_with("range");
+        let found = check(copy.path()).unwrap();
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.range)), [in_range.then_some(0)], "{what}");
+        let left = repair(copy.path(), Remedy::Lossless).unwrap().left;
+        let skipped = left.iter().filter_map(|damage| damage.range).collect();
+        let (store, keyspace, _) = open(&Config { skipped, ..quiet(&copy) }).unwrap();
+        assert_eq!(keyspace.state().len(), if in_range { 1 } else { 5 }, "{what}");
+        keyspace.add(&store, slot(5_000), 8).unwrap();
+        store.close().unwrap();
+        drop(store);
+
+        let repaired = repair(copy.path(), Remedy::Cut).unwrap();
+        let (store, keyspace, _) = open(&quiet(&copy)).unwrap();
+        let mut state = keyspace.state();
+        assert_eq!(state.remove(&slot(5_000)), Some(vec![7, 8]), "{what}");
+        let tells_loss = repaired.notes.iter().any(|note| note.contains("Lost: "));
+        assert_eq!(tells_loss, state != whole, "{what}: {repaired:?}");
+        assert!(state == whole || states.contains(&state) || what.contains("base"), "{what}: {state:?}");
+        assert!(!tells_loss || !(what.contains("manifest") || what.ends_with("@3")), "{what}");
+        assert_eq!(files(&copy).iter().any(|path| path.to_string_lossy().contains(".damaged-")), in_range);
+        // What is written from now on comes back.
+        keyspace.add(&store, slot(0), 99).unwrap();
+        store.close().unwrap();
+        drop(store);
+        assert_eq!(open(&quiet(&copy)).unwrap().1.state(), keyspace.state(), "{what}");
+    }
+}
+
+#[test]
+fn a_damaged_journal_needs_a_decision_and_then_gives_what_it_has() {
+    let folder = Folder::fast();
+    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+    store.start().unwrap();
+    for number in 0..3 {
+        let added = keyspace.add(&store, slot(number * 1_024), 1).unwrap();
+        store.wait_durable_blocking(added.generation).unwrap();
+    }
+    let (crashed, old_id) = (folder.copy(), store.id());
+    (0..3).for_each(|range| fs::write(crashed.path().join(format!("range-0{range}/log.1")), "").unwrap());
+    let mut journal = fs::read(crashed.path().join("journal")).unwrap();
+    journal[3 * 4_096 + 20] ^= 1;
+    fs::write(crashed.path().join("journal"), journal).unwrap();
+    assert!(matches!(repair(crashed.path(), Remedy::Lossless), Err(Error::Damaged { .. })));
+    assert!(repair(crashed.path(), Remedy::Cut).unwrap().notes[0].contains("may be lost"));
+    let (store, keyspace, _) = open(&quiet(&crashed)).unwrap();
+    assert_eq!(Vec::from_iter(keyspace.state().into_keys()), [slot(0), slot(2_048)]);
+    assert_ne!(store.id(), old_id);
 }

@@ -156,6 +156,9 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
         "aof_current_size" => sum(|range| range.base_bytes + range.log_bytes),
         "aof_pending_bytes" => status.as_ref().map_or(0, |status| status.pending_bytes),
     });
+    if node.log.is_damaged() {
+        lines.extend(lines! { "aof_damaged_slots" => node.log.damaged_slots() });
+    }
     if let Some(reason) = status.and_then(|status| status.poisoned) {
         lines.extend(lines! { "aof_last_write_error" => reason.replace(['\r', '\n'], " ") });
     }
