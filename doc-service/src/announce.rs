@@ -12,9 +12,15 @@ pub async fn publish(client: &Client, channel: &str, message: &Value) {
     }
 }
 
-/// Tells all services that the links of a document have changed, so that open connections check their rights.
-pub async fn links(client: &Client, document: &DocumentId) {
-    publish(client, CONTROL_CHANNEL, &json!({ "event": "links", "document": document.as_str() })).await;
+/// Tells all services that rights have changed, in one document or in any, so that open connections check
+/// theirs.
+pub async fn links(client: &Client, document: Option<&DocumentId>) {
+    publish(
+        client,
+        CONTROL_CHANNEL,
+        &json!({ "event": "links", "document": document.map(DocumentId::as_str) }),
+    )
+    .await;
 }
 
 /// Tells all services that a document was deleted, so that they close it.

@@ -5,6 +5,7 @@
 //! keep a distance. So no answer is old, and many questions make no more load than two a second.
 
 use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use shared::client::{Address, Client, ClientError, Command, SavedMeaning};
 use shared::rt::time::{Duration, Instant, sleep_until, timeout};
@@ -48,13 +49,21 @@ pub struct Health {
     checked: watch::Sender<Verdict>,
     /// The result of the last look at the settings.
     looked: watch::Sender<Verdict>,
+    /// True if the last check has found slots whose files are damaged.
+    is_damaged: AtomicBool,
 }
 
 impl Health {
     /// Makes the health of the cluster behind this client. Nothing is known yet.
     pub fn new(client: Client) -> Health {
         let unknown = || watch::Sender::new(Err(HealthProblem::Silent));
-        Health { client, asked: Notify::new(), checked: unknown(), looked: unknown() }
+        Health {
+            client,
+            asked: Notify::new(),
+            checked: unknown(),
+            looked: unknown(),
+            is_damaged: AtomicBool::new(false),
+        }
     }
 
     /// Waits for the next check of [`Health::run`], and returns its result.
@@ -101,7 +110,34 @@ impl Health {
         let meaning = self.look().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
         self.client.prove_saving(SAVED_MAX).await?;
+        let damaged =
+            timeout(ANSWER_MAX, self.damaged_slots()).await.map_err(|_| HealthProblem::Silent)??;
+        self.is_damaged.store(!damaged.is_empty(), Ordering::Relaxed);
         Ok(meaning)
+    }
+
+    /// Returns true if the last check has found damaged slots. The other slots are served.
+    pub fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
+    }
+
+    /// Returns the slots that primaries cannot read, such as `0-1023 of 10.0.0.1:7000`.
+    ///
+    /// # Errors
+    ///
+    /// A primary does not answer.
+    pub async fn damaged_slots(&self) -> Result<Vec<String>, ClientError> {
+        let mut slots = Vec::new();
+        for (node, info) in self.client.each_primary(&Command::new("INFO").arg("persistence")).await {
+            let info = info?;
+            let damaged = info
+                .as_str()
+                .unwrap_or_default()
+                .lines()
+                .find_map(|it| it.strip_prefix("aof_damaged_slots:"));
+            slots.extend(damaged.map(|damaged| format!("{damaged} of {node}")));
+        }
+        Ok(slots)
     }
 
     /// Reads the settings of every primary. Logs the result if it has changed.

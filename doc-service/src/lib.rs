@@ -19,7 +19,7 @@
 //! the top down:
 //!
 //! - [`start`]: starts and stops the service.
-//! - [`http`]: documents by HTTP, and the upgrade to WebSocket.
+//! - [`http`]: documents by HTTP, and the upgrade to WebSocket. [`backup`]: archives.
 //! - [`control`]: documents by RESP only.
 //! - [`program`]: reads, writes and events for programs without Yjs.
 //! - [`sheet`]: spreadsheets in browsers.
@@ -29,8 +29,10 @@
 //! - [`room`]: one open document.
 //! - [`save`]: writes snapshots, and loads documents.
 //! - [`export`]: documents as text, CSV and JSON. [`memory`]: the bound on the memory of documents.
+//!   [`finding`]: the list as one person sees it, and the search.
 //! - [`catalog`]: the list of documents. [`outbox`]: messages that wait for a client, and reasons to close
 //!   its connection. [`announce`]: messages for all services. [`auth`]: rights of clients.
+//! - [`history`]: versions and the trash, in an object store.
 //! - [`webhooks`]: tells other programs about documents. [`fetch`]: requests to other servers.
 //! - [`local_node`]: the node that runs beside the service.
 //! - [`config`]: the command line. [`log`]: the log. [`metrics`]: counters. [`health`]: tells if edits can be
@@ -44,6 +46,7 @@
 
 pub mod announce;
 pub mod auth;
+pub mod backup;
 pub mod beat;
 pub mod catalog;
 pub mod config;
@@ -51,8 +54,10 @@ pub mod control;
 pub mod directory;
 pub mod export;
 pub mod fetch;
+pub mod finding;
 pub mod gateway;
 pub mod health;
+pub mod history;
 pub mod http;
 pub mod local_node;
 pub mod log;

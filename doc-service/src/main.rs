@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use doc_service::auth::command;
 use doc_service::config::{Flags, Settings, Task};
-use doc_service::{log, start};
+use doc_service::{backup, log, start};
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]
@@ -19,15 +19,25 @@ fn main() -> ExitCode {
     if let Some(done) = served {
         return done;
     }
-    let flags = match Flags::try_parse() {
+    let mut flags = match Flags::try_parse() {
         Ok(flags) => flags,
         Err(bad) => {
             let _ = bad.print();
             return if bad.use_stderr() { ExitCode::from(EXIT_USAGE) } else { ExitCode::SUCCESS };
         }
     };
-    if let Some(Task::Token(flags)) = flags.task {
-        return command::run(flags).map_or_else(|why| refuse(&why), |token| print(&token));
+    let task = match flags.task.take() {
+        Some(Task::Token(flags)) => {
+            return command::run(flags).map_or_else(|why| refuse(&why), |it| print(&it));
+        }
+        Some(Task::Backup { file, storage }) => Some((backup::Task::Backup(file), storage)),
+        Some(Task::Restore { file, document, storage }) => {
+            Some((backup::Task::Restore(file, document), storage))
+        }
+        None => None,
+    };
+    if let Some((_, storage)) = &task {
+        (flags.storage, flags.log) = (storage.clone(), "warn".to_owned());
     }
     let settings = match Settings::new(flags) {
         Ok(settings) => settings,
@@ -43,7 +53,11 @@ fn main() -> ExitCode {
     }
     // The node beside the service inherits this, so its files are for their owner only too.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
-    match start::run(settings) {
+    let ran = match task {
+        Some((task, _)) => start::run_task(settings, task),
+        None => start::run(settings).map_err(Into::into),
+    };
+    match ran {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             tracing::error!("{error}");

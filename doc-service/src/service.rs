@@ -2,21 +2,30 @@
 
 use std::sync::Arc;
 
+use rustidocs_document::people::member::Action;
 use rustidocs_document::{DocumentOptions, Kind};
 use shared::client::{Client, ClientError, Command};
-use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX};
-use shared::names::DocumentId;
-use shared::rt::time::Instant;
+use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use shared::rt::time::{Instant, now_ms};
 use shared::rt::{rng, task};
+use tokio::sync::Semaphore;
 
 use crate::announce;
+use crate::auth::members::Team;
+use crate::auth::sign_in::OidcSettings;
 use crate::auth::{Auth, Claims, Keys, Place, Places};
 use crate::beat::Beat;
 use crate::catalog::{Catalog, CatalogError, Found, Meta};
 use crate::config::Settings;
 use crate::directory::Directory;
 use crate::export::{self, ExportError, Format, Turns};
+use crate::fetch::Failure;
+use crate::finding::Finder;
 use crate::health::Health;
+use crate::history::History;
+use crate::history::erasing::REVOKED;
+use crate::history::store::Store;
 use crate::log::StrangerLog;
 use crate::memory::Memory;
 use crate::metrics::Metrics;
@@ -31,8 +40,14 @@ pub struct Service {
     pub client: Client,
     /// All documents of the cluster.
     pub catalog: Catalog,
+    /// Versions and the trash. `None` without an object store.
+    pub history: Option<Arc<History>>,
     /// Decisions about rights.
     pub auth: Arc<Auth>,
+    /// The identity provider, and places for those who wait for it.
+    pub oidc: Option<(OidcSettings, Semaphore)>,
+    /// Lists and searches.
+    pub finder: Finder,
     /// The documents that are open here.
     pub directory: Arc<Directory>,
     /// The memory of all documents.
@@ -49,19 +64,23 @@ pub struct Service {
     pub stranger_log: StrangerLog,
     /// Places for files in memory. Without them, files that wait for their turn could take all memory.
     pub files: Places,
+    /// Places for taking back the edits of an author, one for each document.
+    pub reverts: Places,
     exports: Turns,
     texts: Turns,
 }
 
 impl Service {
     /// Makes the state of a service without open documents. `keys` check the tokens of clients.
-    pub fn new(client: Client, settings: &Settings, keys: Option<Keys>) -> Service {
+    pub fn new(client: Client, settings: &Settings, keys: Option<Keys>, store: Option<Store>) -> Service {
+        let history = store.map(|store| Arc::new(History::new(client.clone(), store)));
         let metrics = Arc::new(Metrics::default());
         let memory = Arc::new(Memory::new(settings.memory));
         let beat = Beat(Instant::now());
         let catalog = Catalog::new(client.clone());
         let context = Context {
             catalog: catalog.clone(),
+            history: history.clone(),
             beat,
             client: client.clone(),
             memory: memory.clone(),
@@ -74,8 +93,11 @@ impl Service {
         let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
+            oidc: settings.rights.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
+            finder: Finder::new(client.clone()),
             beat,
             catalog,
+            history,
             client,
             auth,
             directory,
@@ -84,6 +106,7 @@ impl Service {
             is_encrypted: settings.tls.is_some(),
             stranger_log: StrangerLog::default(),
             files: Places::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
+            reverts: Places::new(FILES_HELD_MAX, 1),
             exports: Turns::for_long_work(),
             texts: Turns::for_text(),
         }
@@ -183,17 +206,85 @@ impl Service {
         self.catalog.info(id).await
     }
 
-    /// Deletes a document, and closes it in all services.
+    /// Deletes a document, and closes it in all services. With an object store, it goes into the trash.
     ///
     /// # Errors
     ///
     /// [`CatalogError::Unknown`] if the document is missing or deleted, [`CatalogError::Cluster`] if the
     /// cluster fails.
-    pub async fn delete(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        self.catalog.delete(&self.info(id).await?).await?;
+    pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
+        let meta = self.info(id).await?;
+        if let Some(history) = &self.history {
+            // A text that was just written by `SET` is in no log yet. A full cluster refuses to take it, and
+            // must still delete.
+            let _ = foreign::take(&self.catalog, &self.memory, id).await;
+            history.put_in_trash(&meta, by.author(), now_ms()).await?;
+        }
+        let links = self.auth.links.list(id, now_ms() / 1_000).await.unwrap_or_default();
+        self.catalog.delete(&meta).await?;
         self.directory.deleted(id).await;
         announce::deletion(&self.client, id).await;
+        self.auth.audit.record(by, Action::Deleted, Some(id), meta.title).await;
+        for link in links {
+            self.revoked(&link.id).await;
+        }
         Ok(())
+    }
+
+    /// Creates an empty document.
+    ///
+    /// # Errors
+    ///
+    /// The id is in use, or the cluster fails.
+    pub async fn create(&self, meta: Meta) -> Result<Meta, CatalogError> {
+        self.catalog.insert(&meta, Vec::new()).await?;
+        // A client that came too early has opened it as a plain text.
+        if meta.options() != Kind::Text.into() {
+            self.directory.reload(&meta.id).await;
+        }
+        Ok(meta)
+    }
+
+    /// Remembers that a link, a session or a member has ended, so that no backup brings it back.
+    pub async fn revoked(&self, id: &str) {
+        if let Some(history) = &self.history {
+            history.note_revoked(id).await;
+        }
+    }
+
+    /// Ends the members and sessions again that a repair of the cluster has brought back.
+    ///
+    /// # Errors
+    ///
+    /// The object store or the cluster fails.
+    pub async fn repeat_removals(&self) -> Result<(), Failure> {
+        let Some(history) = &self.history else { return Ok(()) };
+        let revoked = history.store.list(REVOKED).await?.into_iter().collect();
+        let end = |team: &mut Team| {
+            team.end(&revoked);
+            Ok(())
+        };
+        Ok(self.auth.members.change(end).await?)
+    }
+
+    /// Says which slots the cluster cannot read, and which documents of the default workspace are in them.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn damage(&self) -> Result<Option<String>, CatalogError> {
+        let slots = self.health.damaged_slots().await?;
+        if slots.is_empty() {
+            return Ok(None);
+        }
+        let documents = match self.finder.damaged(DEFAULT_WORKSPACE).await {
+            Ok(ids) => format!("the documents {:?}", Vec::from_iter(ids.iter().map(DocumentId::as_str))),
+            Err(_) => "the list of documents".to_owned(),
+        };
+        Ok(Some(format!(
+            "the slots {} are damaged, and with them {documents}: see `rustidocs-node repair --help`",
+            slots.join(", ")
+        )))
     }
 
     async fn has_content(&self, id: &DocumentId) -> Result<bool, ClientError> {

@@ -15,14 +15,16 @@ use shared::rt::tls::pem::BadPem;
 
 use crate::auth::{BadKey, Keys, first_link};
 use crate::config::Settings;
+use crate::fetch::Failure;
 use crate::gateway::admission::{Budget, OPEN_FILES_NEEDED};
 use crate::gateway::certificate::Certificate;
 use crate::gateway::listener;
 use crate::health::{Health, HealthProblem};
+use crate::history::store::Store;
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::program::Programs;
 use crate::service::Service;
-use crate::{control, http};
+use crate::{backup, control, http};
 
 /// Time that the last edits have to be saved, after the rooms have closed.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
@@ -39,6 +41,9 @@ pub enum StartError {
     /// The node beside the service does not start.
     #[error(transparent)]
     LocalNode(#[from] LocalNodeError),
+    /// The object store cannot be used.
+    #[error("--objects: {0}")]
+    Store(Failure),
     /// A key of tokens cannot be used.
     #[error("{0}")]
     Key(#[from] BadKey),
@@ -95,8 +100,9 @@ pub async fn run_until(
         Some(folder) => Some(LocalNode::start(folder).await?),
         None => None,
     };
-    let mut is_new = false;
-    let keys = Keys::open(&settings.rights, |_| is_new = true).await?;
+    let mut new_secret = None;
+    let keys = Keys::open(&settings.rights, |path| new_secret = Some(path.to_owned())).await?;
+    let store = settings.objects.as_ref().map(Store::open).transpose().map_err(StartError::Store)?;
     let mut stop = pin!(stop);
     let client = tokio::select! {
         biased;
@@ -106,17 +112,23 @@ pub async fn run_until(
         }
         client = connect(&settings, node.as_ref()) => client?,
     };
-    let service = Arc::new(Service::new(client, &settings, keys));
+    let service = Arc::new(Service::new(client, &settings, keys, store));
     let requests = control::subscribe(&service.client).await?;
     // Other problems pass by themselves.
     if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.look().await {
         return Err(error.into());
     }
     service.catalog.webhooks.load().await;
-    tracing::info!("Ready to accept connections on {address}");
-    if is_new {
-        first_link::print(&service.auth, address, certificate.is_some());
+    if let Some(secret) = new_secret {
+        first_link::tell(&service.auth, &secret, address, certificate.is_some()).await;
     }
+    if !matches!(timeout(SETTLE_DEADLINE, service.repeat_removals()).await, Ok(Ok(()))) {
+        tracing::warn!("the members are not compared with the removals in the object store");
+    }
+    if let Ok(Ok(Some(damage))) = timeout(SETTLE_DEADLINE, service.damage()).await {
+        tracing::error!("{damage}");
+    }
+    tracing::info!("Ready to accept connections on {address}");
     let programs = Arc::new(Programs::new(service.clone()));
     let router = http::router(programs.clone());
     tokio::select! {
@@ -127,6 +139,7 @@ pub async fn run_until(
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
+        never = keep_history(&service) => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
         () = control::serve(programs, requests) => {}
@@ -135,6 +148,30 @@ pub async fn run_until(
     check_all_saved(&service).await?;
     tracing::info!("stopped; every open document is saved");
     Ok(())
+}
+
+/// Carries out a backup or a restore. It is one more service of the cluster for a while, without clients.
+///
+/// # Errors
+///
+/// The cluster cannot be reached, the archive cannot be used, or a document is left out.
+pub fn run_task(mut settings: Settings, task: backup::Task) -> Result<(), Failure> {
+    tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(async {
+        let mut node = None;
+        if let Some(data) = settings.data.clone()
+            && !LocalNode::join_running(&data, &mut settings.cluster).await?
+        {
+            task.check_folder(&data)?;
+            node = Some(LocalNode::start(&data).await?);
+        }
+        let store = settings.objects.as_ref().map(Store::open).transpose()?;
+        let service =
+            Arc::new(Service::new(connect(&settings, node.as_ref()).await?, &settings, None, store));
+        let done = task.run(&service, settings.data.as_deref()).await;
+        service.directory.stop().await;
+        check_all_saved(&service).await?;
+        done
+    })
 }
 
 /// Waits until the last edits are saved. Edits that were given up earlier count as long as the cluster cannot
@@ -149,6 +186,14 @@ async fn check_all_saved(service: &Service) -> Result<(), StartError> {
         (Ok(_), Err(_)) => Err(StartError::Unsaved("the cluster did not confirm them in time".to_owned())),
         (Ok(_), Ok(_)) => Ok(()),
     }
+}
+
+async fn keep_history(service: &Service) -> Infallible {
+    let Some(history) = &service.history else {
+        tracing::warn!("there are no versions and no trash: start the service with --objects");
+        return std::future::pending().await;
+    };
+    history.run().await
 }
 
 /// Restarts the node beside the service when it has failed to write, and its disk takes writes again.

@@ -3,11 +3,15 @@
 //!
 //! A module that needs a new bound adds it here, with the reason for its size.
 
+mod history;
 mod program;
 mod sheet;
+mod team;
 
+pub use history::*;
 pub use program::*;
 pub use sheet::*;
+pub use team::*;
 
 /// Slots of a cluster (Redis Cluster specification, key distribution model).
 pub const SLOTS: usize = 16_384;

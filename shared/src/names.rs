@@ -100,6 +100,17 @@ impl DocumentId {
         format!("doc:{{{self}}}:refused")
     }
 
+    /// Key of the parts of its history that are not in the object store yet, a hash.
+    pub fn history_key(&self) -> String {
+        format!("doc:{{{self}}}:history")
+    }
+
+    /// Key of the text that programs have read last, with the changes before it. A string with a time to
+    /// live.
+    pub fn seen_key(&self) -> String {
+        format!("doc:{{{self}}}:seen")
+    }
+
     /// Key of the lease of the service that saves the document. A string with a time to live.
     pub fn lease_key(&self) -> String {
         format!("doc:{{{self}}}:lease")

@@ -41,6 +41,7 @@ cargo xtask COMMAND
                      install what tests need, build, run every test, or those of a crate or with such names
   test --all         the same with more random cases and seeds: a run for the night
   test --doc            the examples in the documentation
+  test --s3             a part of --all: versions and backups on the S3 of SeaweedFS
   test --openapi        a part of --all: schemathesis sends requests as /openapi.json describes them
   test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba
   sim [meta] [--seeds N] [--from S]

@@ -1,9 +1,11 @@
 //! Runs the tests.
 
 use std::num::NonZero;
+use std::path::PathBuf;
 use std::process::Command;
 
-use crate::child::finish;
+use crate::bench::free_port;
+use crate::child::{Service, finish};
 use crate::repository::root;
 use crate::{Outcome, build, openapi, setup, sim, web};
 
@@ -21,6 +23,10 @@ const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-serv
 const ON_OTHER_SERVERS: &str = "binary(service) \
     & test(/^(away|control|disk|foreign|health|http|lease|race|rights|saving|two_services|yjs)::/)";
 
+/// The version of SeaweedFS, and the tests that run on its S3.
+const SEAWEEDFS: &str = "4.18";
+const ON_S3: &str = "binary(service) & test(/^(versions|backup)::/)";
+
 /// Installs everything that tests need. Then runs all tests, the models, and the first seeds of the
 /// simulation. With arguments it runs only the tests of a crate (`-p NAME`), or those that match.
 pub(crate) fn test(arguments: &[String]) -> Outcome {
@@ -33,6 +39,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     }
     if arguments == ["--openapi"] {
         return openapi::test();
+    }
+    if arguments == ["--s3"] {
+        return on_s3();
     }
     if arguments == ["--doc"] {
         return examples();
@@ -64,7 +73,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
-    if deep { examples().and_then(|()| openapi::test()).and_then(|()| on_other_servers()) } else { Ok(()) }
+    [examples, openapi::test, on_s3, on_other_servers].iter().filter(|_| deep).try_for_each(|test| test())
 }
 
 /// Runs the examples in the documentation. nextest cannot.
@@ -72,26 +81,78 @@ fn examples() -> Outcome {
     finish(build::cargo(&["test", "--doc"]))
 }
 
-/// Runs tests of the service on Valkey and on a new Redis. Installs them into `target/` with micromamba.
+/// Runs tests of the service on Valkey and on a new Redis.
 fn on_other_servers() -> Outcome {
     for (server, version) in OTHER_SERVERS {
-        let folder = root().join(format!("target/servers/{server}-{version}"));
-        let program = folder.join("bin").join(server);
-        if !program.exists() {
-            if !setup::on_path("micromamba") {
-                return Err(format!("{server} comes from conda-forge: please install micromamba"));
-            }
-            let mut install = Command::new("micromamba");
-            install.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(&folder);
-            install.arg(format!("{server}={version}"));
-            finish(install)?;
-        }
+        let program = from_conda_forge(server, version)?.join(server);
         println!("xtask: the service on {server} {version}");
         let mut nextest = build::cargo(&["nextest", "run", "--tests", "-E", ON_OTHER_SERVERS]);
         nextest.env("RUSTIDOCS_OTHER_SERVER", program);
         finish(nextest)?;
     }
     Ok(())
+}
+
+/// Runs the tests of versions and backups with SeaweedFS as their object store. It checks signatures.
+fn on_s3() -> Outcome {
+    let (weed, folder) = (from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
+    let _ = std::fs::remove_dir_all(&folder);
+    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let keys = ["AWS_ACCESS_KEY_ID=tests", "AWS_SECRET_ACCESS_KEY=secret"];
+    let mut words = vec![
+        weed.display().to_string(),
+        "-logtostderr=false".to_owned(),
+        format!("-logdir={}", folder.display()),
+    ];
+    words.extend(
+        ["server", "-s3", "-ip=127.0.0.1", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64"]
+            .map(str::to_owned),
+    );
+    let port = free_port()?;
+    words.extend([format!("-dir={}", folder.display()), format!("-s3.port={port}")]);
+    for part in [
+        "master.port",
+        "master.port.grpc",
+        "volume.port",
+        "volume.port.grpc",
+        "filer.port",
+        "filer.port.grpc",
+        "s3.port.grpc",
+    ] {
+        words.push(format!("-{part}={}", free_port()?));
+    }
+    let words: Vec<&str> = keys.into_iter().chain(words.iter().map(String::as_str)).collect();
+    let (_weed, endpoint) =
+        (Service::start("SeaweedFS", "env".as_ref(), &words)?, format!("http://127.0.0.1:{port}"));
+    let mut bucket = Command::new("curl");
+    bucket.args("-fs --noproxy * --retry 60 --retry-delay 1 --retry-all-errors -X PUT".split(' '));
+    bucket.args([
+        "--aws-sigv4",
+        "aws:amz:us-east-1:s3",
+        "--user",
+        "tests:secret",
+        &format!("{endpoint}/docs"),
+    ]);
+    finish(bucket)?;
+    let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests", "-E", ON_S3]);
+    nextest.envs(keys.iter().filter_map(|key| key.split_once('=')));
+    nextest.envs([("AWS_ENDPOINT", &endpoint[..]), ("RUSTIDOCS_TEST_BUCKET", "s3://docs")]);
+    finish(nextest)
+}
+
+/// Installs a package into `target/` with micromamba. Returns the folder of its programs.
+fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
+    let folder = root().join(format!("target/servers/{package}-{version}"));
+    if !folder.join("bin").exists() {
+        if !setup::on_path("micromamba") {
+            return Err(format!("{package} comes from conda-forge: please install micromamba"));
+        }
+        let mut install = Command::new("micromamba");
+        install.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(&folder);
+        install.arg(format!("{package}={version}"));
+        finish(install)?;
+    }
+    Ok(folder.join("bin"))
 }
 
 /// Runs the models of failover.

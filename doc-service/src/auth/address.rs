@@ -9,6 +9,11 @@ pub fn path(document: Option<&DocumentId>, token: &str) -> String {
     format!("{path}#{token}")
 }
 
+/// Path and fragment of an invitation.
+pub fn invitation(token: &str) -> String {
+    format!("/#join={token}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

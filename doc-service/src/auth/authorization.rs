@@ -1,9 +1,10 @@
 //! The right of an open connection. It can end or change while the connection lives.
 //!
-//! # When a link changes
+//! # When a right changes
 //!
-//! The service that changes a link tells all others on `docs:control`. Each open connection that came by a
-//! link then asks the cluster again. A message can be lost, so it also asks every [`CHECK_EVERY`].
+//! The service that changes a link, a member or the sharing of a document tells all others on `docs:control`.
+//! Each open connection that depends on such a right then asks the cluster again. A message can be lost, so
+//! it also asks every [`CHECK_EVERY`].
 //!
 //! # When the cluster does not answer
 //!
@@ -21,7 +22,7 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
 use super::Rights;
-use super::claims::{Claims, Role};
+use super::claims::{Claims, Role, Scope};
 use super::gate::{Auth, Denied};
 
 /// Time between two checks of a link without news of it.
@@ -84,7 +85,8 @@ impl Authorization {
 
     /// Keeps the rights up to date until there are none any more. Returns the reason.
     pub async fn ended(&self) -> Denied {
-        if self.claims.link.is_none() && self.claims.expires.is_none() {
+        let Claims { link, pass, expires, scope, .. } = &self.claims;
+        if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, Scope::Workspace(_)) {
             return std::future::pending().await;
         }
         // From now on no change is missed. Changes since `begin` are found by the first check.
@@ -107,7 +109,8 @@ impl Authorization {
     async fn news(&self, changes: &mut Receiver<Option<DocumentId>>) {
         loop {
             match changes.recv().await {
-                Ok(Some(other)) if other != self.document => {}
+                Ok(Some(other))
+                    if other != self.document && other != super::scope::outermost(&self.document) => {}
                 _ => return,
             }
         }

@@ -7,8 +7,10 @@
 
 use rustidocs_document::people::Author;
 pub use rustidocs_document::people::Role;
+use rustidocs_document::people::member::Member;
 use serde_json::{Map, Value, json};
 use shared::limits::PERSON_BYTES_MAX;
+use shared::names::DEFAULT_WORKSPACE;
 
 use super::scope::Pattern;
 pub use super::scope::Scope;
@@ -41,6 +43,10 @@ pub struct Claims {
     pub expires: Option<u64>,
     /// Id of the link that the token belongs to.
     pub link: Option<String>,
+    /// Id of the session or invitation of a member that the token belongs to.
+    pub pass: Option<String>,
+    /// The address from which the token came, for the audit log.
+    pub from: String,
 }
 
 /// Reasons why a token is refused. None of them repeats the token.
@@ -70,12 +76,37 @@ pub enum BadToken {
     /// Its link was revoked, or its document was deleted.
     #[error("this link was revoked: ask for a new one")]
     Revoked,
+    /// Its member was removed, or has signed out.
+    #[error("you were signed out, or are no member any more")]
+    SignedOut,
+    /// Its invitation was used, or its time is over.
+    #[error("this invitation was used already, or has ended: ask for a new one")]
+    Used,
+    /// It is an invitation, which opens nothing by itself.
+    #[error("this is an invitation: open it in a browser, or sign in with it")]
+    Invitation,
 }
 
 impl Claims {
     /// The rights of everybody where nobody needs a token.
     pub fn of_everybody() -> Claims {
-        Claims { scope: Scope::Everything, role: Role::Admin, identity: None, expires: None, link: None }
+        let (identity, expires, link, pass, from) = Default::default();
+        Claims { scope: Scope::Everything, role: Role::Admin, identity, expires, link, pass, from }
+    }
+
+    /// Returns these claims with the name and the rights that a member has now.
+    pub fn of_member(self, member: &Member) -> Claims {
+        let workspace = Scope::Workspace(DEFAULT_WORKSPACE.to_owned());
+        let identity = Some(Identity { name: Some(member.name.clone()), id: Some(member.id.clone()) });
+        let scope = if member.role == Role::Admin { Scope::Everything } else { workspace };
+        // Only a pass marks the id as that of a member. The maker of a link is asked for without one.
+        let pass = Some(self.pass.unwrap_or_default());
+        Claims { scope, role: member.role, identity, link: None, pass, ..self }
+    }
+
+    /// The id of the member, if the token is that of one.
+    pub fn member(&self) -> Option<&str> {
+        self.pass.as_ref().and(self.identity.as_ref()?.id.as_deref())
     }
 
     /// Reads the claims of a token whose signature is right.
@@ -104,7 +135,9 @@ impl Claims {
         if begins.is_some_and(|begins| begins > now_s + CLOCK_SKEW_S) {
             return Err(BadToken::Early);
         }
-        let claims = Claims { scope, role, identity: Some(Identity { name, id }), expires, link };
+        let pass = text(raw_claims, "rustidocs_pass", "rustidocs_pass is not a text")?;
+        let identity = Some(Identity { name, id });
+        let claims = Claims { scope, role, identity, expires, link, pass, from: String::new() };
         if claims.is_over(now_s) { Err(BadToken::Expired) } else { Ok(claims) }
     }
 
@@ -144,6 +177,7 @@ impl Claims {
             ("sub", json!(id)),
             ("exp", json!(self.expires)),
             ("jti", json!(self.link)),
+            ("rustidocs_pass", json!(self.pass)),
             ("link", self.link.as_ref().map_or(Value::Null, |_| json!(true))),
         ];
         let present = optional.into_iter().filter(|(_, value)| !value.is_null());
@@ -153,8 +187,8 @@ impl Claims {
 }
 
 fn scope(raw_claims: &RawClaims) -> Result<Scope, BadToken> {
-    let document = text(raw_claims, "document", "document is no text")?;
-    let workspace = text(raw_claims, "workspace", "workspace is no text")?;
+    let document = text(raw_claims, "document", "document is not a text")?;
+    let workspace = text(raw_claims, "workspace", "workspace is not a text")?;
     let everything = match raw_claims.get("everything") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(true)) => true,

@@ -16,6 +16,7 @@ fn what_is_written_is_read_again() {
         identity: Some(Identity { name: Some("Ana".into()), id: Some("ana@example".into()) }),
         expires: Some(NOW_S + 1),
         link: Some("x7".into()),
+        ..Claims::of_everybody()
     };
     let plain = Claims { identity: Some(Identity::default()), expires: None, link: None, ..link.clone() };
     let workspace = Claims { scope: Scope::Workspace("team".into()), ..plain.clone() };

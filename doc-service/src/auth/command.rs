@@ -62,7 +62,7 @@ pub fn run(flags: TokenFlags) -> Result<String, String> {
         role,
         identity: Some(Identity { name, id }),
         expires: expires.map(|seconds| now_s() + seconds),
-        link: None,
+        ..Claims::of_everybody()
     };
     let token = keys.sign(&claims).ok_or("the token cannot be signed")?;
     Ok(match url {

@@ -1,39 +1,51 @@
-//! The link with which the first person enters, printed when the service has just made its secret.
+//! The invitation of the first administrator, made when the service has just made its secret.
 
 use std::io::{IsTerminal, Write, stdout};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
-use super::address;
-use super::claims::{Claims, Identity, Role, Scope};
-use super::gate::{Auth, now_s};
+use rustidocs_document::people::member::MemberState;
+use shared::limits::INVITATION_DAYS;
+use shared::rt::fs;
 
-/// Time for which the link is valid, seconds: 30 days.
-const VALID_S: u64 = 30 * 24 * 3_600;
+use super::gate::Auth;
+use super::members::{Pass, Team};
+use super::{Role, address};
+use crate::fetch::Failure;
 
-/// Prints the link to the terminal. Without a terminal, standard output is a log, and no log may have a
-/// token: then the log says how to get one.
-pub fn print(auth: &Auth, listen: SocketAddr, encrypted: bool) {
-    if !stdout().is_terminal() {
-        tracing::info!(
-            "the secret is new; `rustidocs-server token --everything --role admin --secret-file FILE` prints \
-             the first token"
-        );
-        return;
+/// The file beside the secret that has the link.
+pub const FIRST_LINK_FILE: &str = "first-link";
+
+/// Writes the link into a file, and prints it to a terminal. Any other standard output is a log, and no log
+/// may have a token.
+pub async fn tell(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted: bool) {
+    let file = secret.with_file_name(FIRST_LINK_FILE);
+    let written = async {
+        let invite = |team: &mut Team| {
+            let account = team.add("Administrator", None, Role::Admin, MemberState::Invited)?;
+            Ok(account.issue(Pass::for_days(INVITATION_DAYS, true)))
+        };
+        let token = auth.token_of(&auth.members.change(invite).await?).ok_or("there is no secret")?;
+        let scheme = if encrypted { "https" } else { "http" };
+        let link = format!("{scheme}://{}{}\n", host(auth, listen), address::invitation(&token));
+        // That of an earlier secret opens nothing.
+        let _ = fs::remove_file(&file);
+        fs::create_private(&file, link.as_bytes())?;
+        Ok::<_, Failure>(link)
+    };
+    match written.await {
+        Ok(link) if stdout().is_terminal() => {
+            let words = format!(
+                "\n  Open this link within {INVITATION_DAYS} days to become the administrator:\n\n  {link}\n"
+            );
+            // Without a reader there is nobody to tell.
+            let _ = stdout().write_all(words.as_bytes());
+        }
+        Ok(_) => tracing::info!("the link for the first administrator is in {}", file.display()),
+        Err(error) => {
+            tracing::error!(%error, "there is no first link: make one with `rustidocs-server token`")
+        }
     }
-    let Some(link) = link(auth, listen, encrypted) else { return };
-    let words = format!(
-        "\n  Open this link to enter. It is valid for 30 days, and whoever has it may do everything:\n\n  {link}\n\n"
-    );
-    // Without a reader there is nobody to tell.
-    let _ = stdout().write_all(words.as_bytes());
-}
-
-fn link(auth: &Auth, listen: SocketAddr, encrypted: bool) -> Option<String> {
-    let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
-    let claims = Claims { scope, role, identity, expires: Some(now_s() + VALID_S), link: None };
-    let path = address::path(None, &auth.sign(&claims)?);
-    let scheme = if encrypted { "https" } else { "http" };
-    Some(format!("{scheme}://{}{path}", host(auth, listen)))
 }
 
 /// The name of the service, or an address where this machine reaches it.

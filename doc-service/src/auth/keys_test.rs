@@ -115,7 +115,7 @@ fn a_missing_secret_is_made_once_and_only_its_owner_reads_it() {
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
-    let token = first.sign(&Claims { scope, role, identity, expires: None, link: None }).unwrap();
+    let token = first.sign(&Claims { scope, role, identity, ..Claims::of_everybody() }).unwrap();
     let again = open(&settings, |_| made += 1).unwrap().unwrap();
     assert!(again.check(&token, 0).is_ok());
     assert_eq!(made, 1);

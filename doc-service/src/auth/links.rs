@@ -10,7 +10,7 @@ use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 use shared::rt::rng;
 
-use super::claims::Role;
+use super::claims::{Claims, Role};
 
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -26,6 +26,21 @@ pub struct Link {
     pub created: u64,
     /// Its end, Unix seconds.
     pub expires: Option<u64>,
+    /// The member who has made it. It gives no more than this member may do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by_member: Option<String>,
+    /// The link with which it was made. It gives no more than that link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by_link: Option<String>,
+}
+
+impl Link {
+    /// Binds a link to the right of its maker. The session of a member ends, but its right does not.
+    pub fn made_by(self, maker: &Claims) -> Link {
+        let end = maker.expires.filter(|_| maker.member().is_none());
+        let expires = self.expires.into_iter().chain(end).min();
+        Link { expires, by_member: maker.member().map(str::to_owned), by_link: maker.link.clone(), ..self }
+    }
 }
 
 /// The links of all documents.
@@ -85,8 +100,8 @@ impl Links {
         Ok(Some(link))
     }
 
-    /// Gives a link another role, and returns it. Returns `None` if it does not exist, also if it is revoked
-    /// at the same time.
+    /// Gives a link another role, and returns it. Whoever raises it becomes its maker. Returns `None` if it
+    /// does not exist, also if it is revoked at the same time.
     ///
     /// # Errors
     ///
@@ -96,6 +111,7 @@ impl Links {
         document: &DocumentId,
         id: &str,
         role: Role,
+        by: &Claims,
     ) -> Result<Option<Link>, ClientError> {
         let keys = [document.links_key()];
         let [key] = &keys;
@@ -104,6 +120,7 @@ impl Links {
             let get = Command::new("HGET").key(key).arg(id);
             let changed = self.client.watched(&keys, vec![get], |replies| {
                 let found = replies.first().and_then(|found| read(id, found.as_bytes()?))?;
+                let found = if role > found.role { found.made_by(by) } else { found };
                 Some(vec![set(key, link.insert(Link { role, ..found }))])
             });
             match changed.await? {
@@ -125,10 +142,9 @@ impl Links {
     }
 }
 
-fn set(key: &str, link: &Link) -> Command {
-    let Link { id, role, name, created, expires } = link;
-    let value = json!({ "role": role, "name": name, "created": created, "expires": expires });
-    Command::new("HSET").key(key).arg(id).arg(value.to_string()).idempotent()
+/// Returns the command that writes a link into the hash with this key.
+pub fn set(key: &str, link: &Link) -> Command {
+    Command::new("HSET").key(key).arg(&link.id).arg(json!(link).to_string()).idempotent()
 }
 
 fn read(id: &str, link: &[u8]) -> Option<Link> {

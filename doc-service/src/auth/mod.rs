@@ -10,6 +10,8 @@
 //! - [`keys`]: reads and signs tokens; `signature` computes signatures. `public_key`: the keys of other
 //!   programs. [`jwks`]: the keys that they publish.
 //! - [`links`]: links to documents, in the cluster. [`authorization`]: the right of an open connection.
+//! - [`members`]: the people and programs of the team. [`sign_in`]: how they come in. [`audit`]: what they
+//!   did.
 //! - [`allowed_origins`]: origins and hosts that may use the service. [`quota`]: what one person may use at
 //!   the same time. [`places`]: places for long work, which everybody shares.
 //! - [`command`]: `rustidocs-server token`. [`first_link`]: the link for the first person. [`address`]: the
@@ -17,6 +19,7 @@
 
 pub mod address;
 pub mod allowed_origins;
+pub mod audit;
 pub mod authorization;
 pub mod claims;
 pub mod command;
@@ -26,10 +29,12 @@ pub mod jwks;
 pub mod keys;
 pub mod lifetime;
 pub mod links;
+pub mod members;
 pub mod places;
 mod public_key;
 pub mod quota;
 pub mod scope;
+pub mod sign_in;
 mod signature;
 
 pub use authorization::Authorization;

@@ -107,8 +107,7 @@ mod tests {
             scope: Scope::Everything,
             role: Role::Write,
             identity: Some(identity),
-            expires: None,
-            link: None,
+            ..Claims::of_everybody()
         }
     }
 

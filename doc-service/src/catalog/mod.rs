@@ -10,10 +10,10 @@ pub mod error;
 use std::sync::Arc;
 
 pub use error::CatalogError;
-pub use rustidocs_document::catalog::{Found, Meta, SCHEMA, Search};
+pub use rustidocs_document::catalog::{Found, Meta, SCHEMA, Search, Sharing};
 use rustidocs_document::{Kind, catalog};
 use shared::client::{Client, Command};
-use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, WORKSPACE_BYTES_MAX};
+use shared::limits::{DOCUMENT_TITLE_BYTES_MAX, DOCUMENTS_LISTED_MAX, FOLDER_BYTES_MAX, WORKSPACE_BYTES_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::rt::rng;
 use shared::rt::time::now_ms;
@@ -48,6 +48,8 @@ pub struct NewDocument {
     pub title: Option<String>,
     /// Workspace that lists the document; if missing, the default one.
     pub workspace: Option<String>,
+    /// Its folder, such as `Projects/2026`.
+    pub folder: Option<String>,
     /// True if deleted content must stay in a text, for `Y.snapshot`. It cannot be changed later.
     #[serde(default)]
     pub keep_deleted: bool,
@@ -65,26 +67,12 @@ impl Catalog {
         &self.client
     }
 
-    /// Creates a document. If a document with this id was deleted, its deletion mark is removed.
+    /// Checks a request, and returns the metadata of the new document.
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Refused`] if the kind, id, title or workspace is invalid, [`CatalogError::Exists`] if
-    /// the id is in use, [`CatalogError::Cluster`] if the cluster fails.
-    pub async fn create(&self, new: NewDocument) -> Result<Meta, CatalogError> {
-        self.create_with(new, |_| Vec::new()).await
-    }
-
-    /// Creates a document together with its content, which these commands write.
-    ///
-    /// # Errors
-    ///
-    /// The same as for [`Catalog::create`].
-    pub async fn create_with(
-        &self,
-        new: NewDocument,
-        content: impl FnOnce(&DocumentId) -> Vec<Command>,
-    ) -> Result<Meta, CatalogError> {
+    /// [`CatalogError::Refused`] if the kind, id, title or workspace is invalid.
+    pub fn describe(new: NewDocument) -> Result<Meta, CatalogError> {
         let (kind, keep_deleted) = (new.kind.parse().map_err(CatalogError::refused)?, new.keep_deleted);
         if keep_deleted && kind != Kind::Text {
             return Err(CatalogError::refused("only a text can keep deleted content"));
@@ -95,12 +83,22 @@ impl Catalog {
         };
         let title = title(new.title.unwrap_or_else(|| id.to_string()))?;
         let workspace = workspace(new.workspace)?;
-        let meta = Meta { kind, title, workspace, keep_deleted, ..Meta::of_unknown(&id, now_ms()) };
-        if !self.documents.create(&meta, content(&id)).await? {
-            return Err(CatalogError::Exists(id));
+        let folder = folder(&new.folder.unwrap_or_default())?;
+        Ok(Meta { kind, title, workspace, folder, keep_deleted, ..Meta::of_unknown(&id, now_ms()) })
+    }
+
+    /// Creates a document together with its content, which these commands write. If a document with this id
+    /// was deleted, its deletion mark is removed.
+    ///
+    /// # Errors
+    ///
+    /// [`CatalogError::Exists`] if the id is in use, [`CatalogError::Cluster`] if the cluster fails.
+    pub async fn insert(&self, meta: &Meta, content: Vec<Command>) -> Result<(), CatalogError> {
+        if !self.documents.create(meta, content).await? {
+            return Err(CatalogError::Exists(meta.id.clone()));
         }
-        self.webhooks.created(&meta).await;
-        Ok(meta)
+        self.webhooks.created(meta).await;
+        Ok(())
     }
 
     /// Gives a text that nobody has created its metadata, unless it has some by now.
@@ -152,12 +150,7 @@ impl Catalog {
         limit: Option<usize>,
     ) -> Result<Vec<Meta>, CatalogError> {
         let workspace = workspace(workspace_name)?;
-        let limit = limit.unwrap_or(DOCUMENTS_LISTED_MAX);
-        if limit > DOCUMENTS_LISTED_MAX {
-            let why = format!("a limit is at most {DOCUMENTS_LISTED_MAX}: get the others with an offset");
-            return Err(CatalogError::Refused(why));
-        }
-        Ok(self.documents.search(&workspace, search, offset, limit).await?)
+        Ok(self.documents.search(&workspace, search, offset, checked_limit(limit)?).await?)
     }
 
     /// Gives a document a new title.
@@ -168,9 +161,36 @@ impl Catalog {
     /// title is invalid, [`CatalogError::Cluster`] if the cluster fails.
     pub async fn rename(&self, mut meta: Meta, new_title: String) -> Result<Meta, CatalogError> {
         meta.title = title(new_title)?;
-        self.documents.rename(&meta.id, &meta.title).await?;
-        self.webhooks.changed(&meta).await;
-        Ok(meta)
+        self.set(meta.clone(), "title", &meta.title).await
+    }
+
+    /// Puts a document into a folder. An empty name stands for none.
+    ///
+    /// # Errors
+    ///
+    /// The document is missing, the name is invalid, or the cluster fails.
+    pub async fn file(&self, mut meta: Meta, name: &str) -> Result<Meta, CatalogError> {
+        meta.folder = folder(name)?;
+        self.set(meta.clone(), "folder", &meta.folder).await
+    }
+
+    /// Says who has access to a document.
+    ///
+    /// # Errors
+    ///
+    /// The document is missing, or the cluster fails.
+    pub async fn share(&self, meta: Meta, sharing: Sharing) -> Result<Meta, CatalogError> {
+        let json = sharing.to_json();
+        self.set(Meta { sharing: Some(sharing), ..meta }, "sharing", &json).await
+    }
+
+    /// Every change of the metadata has a new time. Other services find it by that.
+    async fn set(&self, meta: Meta, field: &str, value: &str) -> Result<Meta, CatalogError> {
+        let modified = now_ms().max(meta.modified + 1);
+        if !self.documents.set(&meta.id, &[(field, value), ("modified", &modified.to_string())]).await? {
+            return Err(CatalogError::Unknown(meta.id));
+        }
+        self.modified(&meta, modified).await.map(|()| Meta { modified, ..meta })
     }
 
     /// Deletes a document. The cluster remembers the deletion for a while, so that services that still have
@@ -217,7 +237,34 @@ fn title(title: String) -> Result<String, CatalogError> {
     Ok(title)
 }
 
-fn workspace(name: Option<String>) -> Result<String, CatalogError> {
+/// Returns the name of a folder without empty parts, and without spaces around its parts.
+fn folder(name: &str) -> Result<String, CatalogError> {
+    if name.len() > FOLDER_BYTES_MAX || name.contains(char::is_control) {
+        return Err(CatalogError::Refused(format!(
+            "a folder is one line of at most {FOLDER_BYTES_MAX} bytes"
+        )));
+    }
+    Ok(name.split('/').map(str::trim).filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/"))
+}
+
+/// Checks the number of documents that a list is asked for.
+///
+/// # Errors
+///
+/// It is too high.
+pub fn checked_limit(limit: Option<usize>) -> Result<usize, CatalogError> {
+    let why = || format!("a limit is at most {DOCUMENTS_LISTED_MAX}: get the others with an offset");
+    Some(limit.unwrap_or(DOCUMENTS_LISTED_MAX))
+        .filter(|it| *it <= DOCUMENTS_LISTED_MAX)
+        .ok_or_else(|| CatalogError::Refused(why()))
+}
+
+/// Checks the name of a workspace. Without one, the default one is meant.
+///
+/// # Errors
+///
+/// The name is invalid.
+pub fn workspace(name: Option<String>) -> Result<String, CatalogError> {
     let name = name.unwrap_or_else(|| DEFAULT_WORKSPACE.to_owned());
     let refused = |c: char| matches!(c, '{' | '}') || c.is_whitespace() || c.is_control();
     if name.is_empty() || name.len() > WORKSPACE_BYTES_MAX || name.contains(refused) {

@@ -1,9 +1,13 @@
 //! The command line as typed: names are checked, values are not parsed yet. The comments are the help.
 
+use std::path::PathBuf;
+
 use clap::{Parser, Subcommand};
+use shared::names::DocumentId;
 
 use super::RightsFlags;
 use crate::auth::command::TokenFlags;
+use crate::history::store::StoreAddress;
 
 /// The document service of RustiDocs.
 #[derive(Debug, Clone, Parser)]
@@ -26,26 +30,9 @@ pub struct Flags {
     /// The key of that certificate
     #[arg(long, env = "RUSTIDOCS_TLS_KEY", value_name = "FILE")]
     pub tls_key: Option<String>,
-    /// Keep all documents in this folder, and run a node for them
-    #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR", conflicts_with = "cluster")]
-    pub data: Option<String>,
-    /// Instead of --data, nodes of a running cluster: `redis://[user:password@]host:port`, or encrypted
-    /// `rediss://host:port?ssl_ca_certs=FILE`. Repeat it, or separate with commas. Default:
-    /// `redis://127.0.0.1:7000`
-    #[arg(
-        long,
-        env = "RUSTIDOCS_CLUSTER",
-        value_name = "URL",
-        value_delimiter = ',',
-        hide_env_values = true
-    )]
-    pub cluster: Vec<String>,
-    /// User of the cluster
-    #[arg(long, env = "RUSTIDOCS_USERNAME", value_name = "NAME")]
-    pub username: Option<String>,
-    /// Password of the cluster. The variable keeps it out of the list of processes
-    #[arg(long, env = "RUSTIDOCS_PASSWORD", hide_env_values = true, allow_hyphen_values = true)]
-    pub password: Option<String>,
+    /// Flags about the place of the documents.
+    #[command(flatten)]
+    pub storage: StorageFlags,
     /// Interval between the snapshots of a changed document, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,
@@ -63,11 +50,59 @@ pub struct Flags {
     pub rights: RightsFlags,
 }
 
+#[derive(Debug, Clone, clap::Args)]
+#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
+pub struct StorageFlags {
+    /// Keep all documents in this folder, and run a node for them
+    #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR", conflicts_with = "cluster")]
+    pub data: Option<String>,
+    /// Instead of --data, nodes of a running cluster: `redis://[user:password@]host:port`, or encrypted
+    /// `rediss://host:port?ssl_ca_certs=FILE`. Repeat it, or separate with commas. Default:
+    /// `redis://127.0.0.1:7000`
+    #[arg(
+        long,
+        env = "RUSTIDOCS_CLUSTER",
+        value_name = "URL",
+        value_delimiter = ',',
+        hide_env_values = true
+    )]
+    pub cluster: Vec<String>,
+    /// Object store for versions and the trash: a folder, or `s3://BUCKET/PREFIX` with the variables
+    /// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT. Default: `objects` in --data
+    #[arg(long, env = "RUSTIDOCS_OBJECTS", value_name = "PLACE")]
+    pub objects: Option<StoreAddress>,
+    /// User of the cluster
+    #[arg(long, env = "RUSTIDOCS_USERNAME", value_name = "NAME")]
+    pub username: Option<String>,
+    /// Password of the cluster. The variable keeps it out of the list of processes
+    #[arg(long, env = "RUSTIDOCS_PASSWORD", hide_env_values = true, allow_hyphen_values = true)]
+    pub password: Option<String>,
+}
+
 /// A task that ends by itself.
 #[derive(Debug, Clone, Subcommand)]
 pub enum Task {
     /// Print a token for somebody
     Token(TokenFlags),
+    /// Write all documents, versions, members and links into one archive. People can go on typing
+    Backup {
+        /// The archive, such as backup.zip
+        file: PathBuf,
+        /// The same as for the service.
+        #[command(flatten)]
+        storage: StorageFlags,
+    },
+    /// Bring back the content of an archive, as new edits. People can go on typing
+    Restore {
+        /// The archive
+        file: PathBuf,
+        /// Only this document
+        #[arg(long, value_name = "ID")]
+        document: Option<DocumentId>,
+        /// The same as for the service.
+        #[command(flatten)]
+        storage: StorageFlags,
+    },
 }
 
 #[cfg(test)]
@@ -82,7 +117,7 @@ mod tests {
     #[test]
     fn a_list_is_repeated_or_has_commas_and_of_other_values_the_last_one_counts() {
         let flags = parse("--log a --log=b --cluster redis://a:1,redis://b:2 --cluster redis://c:3").unwrap();
-        assert_eq!((flags.log.as_str(), flags.cluster.len()), ("b", 3));
+        assert_eq!((flags.log.as_str(), flags.storage.cluster.len()), ("b", 3));
     }
 
     #[test]

@@ -4,6 +4,6 @@ mod flags;
 mod rights;
 mod settings;
 
-pub use flags::{Flags, Task};
+pub use flags::{Flags, StorageFlags, Task};
 pub use rights::{RightsFlags, RightsSettings, SECRET_FILE};
-pub use settings::{BadSettings, CertificateFiles, Settings};
+pub use settings::{BadSettings, CertificateFiles, OBJECTS_FOLDER, Settings};

@@ -3,10 +3,13 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use rustidocs_oidc::Provider;
+
 use super::BadSettings;
 use crate::auth::allowed_origins::{self, AllowedOrigins};
-use crate::auth::jwks::JwksSettings;
+use crate::auth::jwks::{JwksSettings, JwksSource};
 use crate::auth::keys::AUDIENCE;
+use crate::auth::sign_in::OidcSettings;
 
 /// File of the secret in the folder of the documents.
 pub const SECRET_FILE: &str = "secret";
@@ -30,6 +33,30 @@ pub struct RightsFlags {
     /// Required issuer (iss) of its tokens. Set it if the provider signs for others with the same keys
     #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
     pub jwks_issuer: Option<String>,
+    /// The identity provider with which people sign in (OpenID Connect), such as `https://id.example`
+    #[arg(long, env = "RUSTIDOCS_OIDC_ISSUER", value_name = "URL", requires = "oidc_client_id")]
+    pub oidc_issuer: Option<String>,
+    /// The id of this service there. Register ADDRESS/oidc as its redirect URI
+    #[arg(long, env = "RUSTIDOCS_OIDC_CLIENT_ID", value_name = "ID", requires = "oidc_issuer")]
+    pub oidc_client_id: Option<String>,
+    /// Its secret. The variable keeps it out of the list of processes
+    #[arg(
+        long,
+        env = "RUSTIDOCS_OIDC_CLIENT_SECRET",
+        value_name = "SECRET",
+        hide_env_values = true,
+        allow_hyphen_values = true
+    )]
+    pub oidc_client_secret: Option<String>,
+    /// People with a verified address in this domain join without an invitation
+    #[arg(
+        long,
+        env = "RUSTIDOCS_OIDC_DOMAIN",
+        value_name = "DOMAIN",
+        value_delimiter = ',',
+        requires = "oidc_issuer"
+    )]
+    pub oidc_domain: Vec<String>,
     /// Pages that may use the service besides its own, such as `https://app.example`
     #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
@@ -47,6 +74,8 @@ pub struct RightsSettings {
     pub public_key: Option<PathBuf>,
     /// The keys that such a program publishes.
     pub jwks: Option<JwksSettings>,
+    /// The identity provider of members.
+    pub oidc: Option<OidcSettings>,
     /// The pages that may use the service.
     pub allowed_origins: AllowedOrigins,
 }
@@ -75,6 +104,30 @@ impl RightsSettings {
             }),
             None => None,
         };
+        let oidc = flags.oidc_issuer.zip(flags.oidc_client_id).map(|(issuer, client_id)| OidcSettings {
+            provider: Provider { issuer, client_id, client_secret: flags.oidc_client_secret },
+            domains: flags
+                .oidc_domain
+                .iter()
+                .map(|domain| domain.trim_start_matches('@').to_lowercase())
+                .collect(),
+        });
+        if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {
+            secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
+            if !matches!(issuer.parse(), Ok(JwksSource::Url(_))) {
+                return Err(bad(
+                    "--oidc-issuer",
+                    issuer,
+                    "a provider has https, or is on this machine".into(),
+                ));
+            } else if secret_file.is_none() {
+                return Err(bad(
+                    "--oidc-issuer",
+                    issuer,
+                    "sessions need a secret: add --secret-file FILE".into(),
+                ));
+            }
+        }
         let has_public_keys = public_key.is_some() || jwks.is_some();
         let is_loopback = listen.ip().to_canonical().is_loopback();
         let host = flags.allow_host.first();
@@ -105,7 +158,7 @@ impl RightsSettings {
             ));
         }
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
-        Ok(RightsSettings { secret_file, public_key, jwks, allowed_origins })
+        Ok(RightsSettings { secret_file, public_key, jwks, oidc, allowed_origins })
     }
 }
 

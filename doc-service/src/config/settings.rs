@@ -8,7 +8,8 @@ use shared::client::config::BadUrl;
 use shared::client::{ClientConfig, Encryption};
 use shared::rt::time::Duration;
 
-use super::{Flags, RightsSettings};
+use super::{Flags, RightsSettings, StorageFlags};
+use crate::history::store::StoreAddress;
 
 /// Settings of the service.
 #[derive(Debug, Clone)]
@@ -19,6 +20,8 @@ pub struct Settings {
     pub tls: Option<CertificateFiles>,
     /// Folder of all documents, if the service runs a node for them.
     pub data: Option<PathBuf>,
+    /// The place of versions and the trash. Without one, there are none.
+    pub objects: Option<StoreAddress>,
     /// Addresses of the cluster, and the user and password for it. There are none if the service runs a
     /// node.
     pub cluster: ClientConfig,
@@ -52,6 +55,9 @@ pub struct BadSettings {
     pub(super) why: String,
 }
 
+/// The object store in the folder of the documents.
+pub const OBJECTS_FOLDER: &str = "objects";
+
 /// The cluster without `--data` and `--cluster`. `cargo xtask run` starts one there.
 const CLUSTER: &str = "redis://127.0.0.1:7000";
 
@@ -70,10 +76,11 @@ impl Settings {
             value: flags.listen.clone(),
             why: "an address is IP:PORT, such as 127.0.0.1:8080".into(),
         })?;
-        let is_default = flags.data.is_none() && flags.cluster.is_empty();
-        let mut cluster = cluster(&if is_default { vec![CLUSTER.to_owned()] } else { flags.cluster })?;
-        cluster.username = flags.username.or(cluster.username);
-        cluster.password = flags.password.or(cluster.password);
+        let StorageFlags { data, cluster: urls, objects, username, password } = flags.storage;
+        let is_default = data.is_none() && urls.is_empty();
+        let mut cluster = cluster(&if is_default { vec![CLUSTER.to_owned()] } else { urls })?;
+        cluster.username = username.or(cluster.username);
+        cluster.password = password.or(cluster.password);
         let tls = match (flags.tls_cert, flags.tls_key) {
             (None, None) => None,
             (Some(certificate), Some(key)) => {
@@ -86,11 +93,12 @@ impl Settings {
                 return Err(BadSettings { name: "--tls-key", value, why: "--tls-cert is missing".into() });
             }
         };
-        let data = flags.data.map(PathBuf::from);
+        let data = data.map(PathBuf::from);
         let rights = RightsSettings::new(flags.rights, listen, data.as_deref())?;
         Ok(Settings {
             listen,
             tls,
+            objects: objects.or_else(|| Some(StoreAddress::Folder(data.as_ref()?.join(OBJECTS_FOLDER)))),
             data,
             cluster,
             save_every: duration("--save-every", &flags.save_every, SAVE_EVERY)?,

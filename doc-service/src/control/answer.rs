@@ -8,7 +8,7 @@ use super::claim::claim;
 use super::request::{ControlMessage, Op, Request};
 use crate::announce::publish;
 use crate::auth::Claims;
-use crate::catalog::{CatalogError, NewDocument, Search};
+use crate::catalog::{Catalog, CatalogError, NewDocument, Search};
 use crate::program::call::{Read, Task};
 use crate::program::{Call, Problem, Programs};
 use crate::service::Service;
@@ -26,10 +26,7 @@ pub async fn answer(programs: &Programs, message: ControlMessage) {
             return;
         }
         ControlMessage::Links(document) => {
-            if let Ok(document) = document.parse() {
-                service.auth.links_changed(Some(&document));
-            }
-            return;
+            return service.auth.links_changed(document.and_then(|id| id.parse().ok()).as_ref());
         }
         ControlMessage::Invalid { id, reply, why } => {
             if !is_ours(service, &id).await {
@@ -69,7 +66,8 @@ async fn is_ours(service: &Service, id: &str) -> bool {
 
 async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
     // Whoever reaches the cluster may do everything.
-    let (service, everybody) = (programs.service(), Claims::of_everybody());
+    let (service, everybody) =
+        (programs.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::of_everybody() });
     match op {
         Op::Open { document } => {
             let id = document_id(&document)?;
@@ -85,8 +83,8 @@ async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
             Ok(answer)
         }
         Op::Create { kind, title, document, workspace, keep_deleted } => {
-            let new = NewDocument { kind, id: document, title, workspace, keep_deleted };
-            Ok(json!(service.catalog.create(new).await?))
+            let new = NewDocument { kind, id: document, title, workspace, keep_deleted, folder: None };
+            Ok(json!(service.create(Catalog::describe(new)?).await?))
         }
         Op::List { workspace, search, offset, limit } => {
             let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
@@ -98,7 +96,7 @@ async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
         }
         Op::Delete { document } => {
             let id = document_id(&document)?;
-            service.delete(&id).await?;
+            service.delete(&id, &everybody).await?;
             Ok(json!({ "id": id.as_str() }))
         }
         Op::Values { document, range, rendering, locale } => {

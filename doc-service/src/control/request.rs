@@ -115,8 +115,8 @@ pub enum ControlMessage {
     },
     /// Another service deleted this document.
     Deleted(String),
-    /// Another service changed the links of this document.
-    Links(String),
+    /// Another service changed the rights in this document, or in any.
+    Links(Option<String>),
     /// Another service added or removed a webhook.
     Webhooks,
     /// An answer of a service, or a message that needs no answer.
@@ -140,7 +140,7 @@ impl ControlMessage {
         let Ok(outline) = serde_json::from_slice::<Outline>(payload) else { return ControlMessage::Nothing };
         match (outline.event.as_deref(), &outline.document) {
             (Some("deleted"), Some(document)) => return ControlMessage::Deleted(document.clone()),
-            (Some("links"), Some(document)) => return ControlMessage::Links(document.clone()),
+            (Some("links"), document) => return ControlMessage::Links(document.clone()),
             (Some("webhooks"), _) => return ControlMessage::Webhooks,
             _ => {}
         }
@@ -198,7 +198,7 @@ mod tests {
         );
         assert_eq!(
             ControlMessage::read(br#"{"event":"links","document":"x"}"#),
-            ControlMessage::Links("x".into())
+            ControlMessage::Links(Some("x".into()))
         );
         let long = format!(r#"{{"id":"{}","op":"list"}}"#, "x".repeat(CONTROL_NAME_BYTES_MAX + 1));
         for noise in [r#"{"id":"r1","ok":{}}"#, "hello", "", "{", r#"{"op":"list"}"#, "[[[[", &long] {

@@ -130,6 +130,16 @@ impl Directory {
         }
     }
 
+    /// Closes the room of a document, if there is one. Its clients come back to a new one.
+    pub async fn reload(&self, id: &DocumentId) {
+        let room = self.rooms.get(id).map(|room| room.clone());
+        if let Some(room) = room
+            && room.send(RoomMessage::Reload).await.is_ok()
+        {
+            let _ = timeout(OPEN_DEADLINE, room.closed()).await;
+        }
+    }
+
     /// Saves and closes every room.
     pub async fn stop(&self) {
         let rooms: Vec<_> = self.rooms.iter().map(|room| room.clone()).collect();

@@ -7,6 +7,7 @@
 //! It loses the place if it is too slow.
 
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -53,6 +54,9 @@ pub(super) fn refusal(error: &io::Error) -> Option<CloseReason> {
 #[derive(Debug)]
 pub struct Incoming {
     ticket: Ticket,
+    peer: IpAddr,
+    /// The address for which a proxy has sent the last request, as that proxy says.
+    behind: Mutex<Option<IpAddr>>,
     places: Places,
     received: Arc<AtomicU64>,
     /// Bytes received when the last message was handled.
@@ -88,10 +92,22 @@ pub(super) enum PermitState {
 
 impl Incoming {
     /// Makes the counts of a connection with this ticket. `places` are those for long messages.
-    pub fn new(ticket: Ticket, places: Places) -> Incoming {
-        let (received, looked_at, waits, rights) = Default::default();
+    pub fn new(ticket: Ticket, places: Places, peer: IpAddr) -> Incoming {
+        let (behind, received, looked_at, waits, rights) = Default::default();
         let (handled, stranger_until) = (AtomicU64::new(NO_MESSAGES), AtomicU64::new(u64::MAX));
-        Incoming { ticket, places, received, handled, looked_at, waits, stranger_until, rights }
+        Incoming { ticket, peer, behind, places, received, handled, looked_at, waits, stranger_until, rights }
+    }
+
+    /// Records the address that a proxy names for the current request.
+    pub fn forwarded_for(&self, address: Option<IpAddr>) {
+        *self.behind.lock() = address;
+    }
+
+    /// Returns where the current request comes from. Anybody can name an address, so the peer is always told
+    /// too.
+    pub fn address(&self) -> String {
+        let peer = self.peer.to_canonical();
+        self.behind.lock().map_or_else(|| peer.to_string(), |behind| format!("{behind} via {peer}"))
     }
 
     /// Admits the connection of somebody with a valid token.
@@ -240,7 +256,7 @@ pub(super) mod tests {
     /// A connection that has just come.
     pub(in crate::gateway) fn stranger() -> Incoming {
         let (ticket, _) = Arc::new(Admission::new(Budget::of(1_024))).arrive([127, 0, 0, 1].into());
-        Incoming::new(ticket, long_message_places())
+        Incoming::new(ticket, long_message_places(), [127, 0, 0, 1].into())
     }
 
     /// A WebSocket of a person.

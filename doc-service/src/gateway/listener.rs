@@ -44,7 +44,7 @@ pub async fn serve(
         match accept(&listener).await {
             Ok((socket, peer)) => {
                 let (ticket, has_evicted) = admission.arrive(peer.ip());
-                let incoming = Arc::new(Incoming::new(ticket, long_messages.clone()));
+                let incoming = Arc::new(Incoming::new(ticket, long_messages.clone(), peer.ip()));
                 let (certificate, router) = (certificate.clone(), router.clone());
                 connections.spawn(async move {
                     tokio::select! {

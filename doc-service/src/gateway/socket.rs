@@ -56,7 +56,7 @@ pub async fn enter(
     token: Option<&str>,
     id: DocumentId,
 ) -> Result<Authorization, CloseReason> {
-    let claims = service.auth.enter(token).await?;
+    let claims = service.auth.enter(token, incoming.address()).await?;
     let authorization = Authorization::begin(Arc::clone(&service.auth), claims, id).await?;
     incoming.enter(&authorization)?;
     Ok(authorization)

@@ -12,6 +12,8 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream;
+use rustidocs_document::catalog::{Listed, View};
+use rustidocs_document::people::member::Action;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
@@ -19,9 +21,10 @@ use utoipa::{IntoParams, ToSchema};
 use super::files::Binary;
 use super::{Caller, HttpError, NoQuery, files};
 use crate::auth::Role;
-use crate::auth::gate::Listed;
-use crate::catalog::{CatalogError, Meta, NewDocument, Search};
+use crate::auth::gate::Visible;
+use crate::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
 use crate::export::{self, Format};
+use crate::finding::Wanted;
 use crate::service::Service;
 
 /// The document in an address.
@@ -37,8 +40,8 @@ pub struct DocumentPath {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DocumentList {
     /// The documents, last changed first.
-    documents: Vec<Meta>,
-    /// The sender's role in them.
+    documents: Vec<Listed>,
+    /// The sender's role in the workspace.
     role: Role,
     /// True if the sender may create others.
     may_create: bool,
@@ -51,9 +54,16 @@ pub struct DocumentList {
 pub struct List {
     /// The workspace, if not the default one.
     workspace: Option<String>,
-    /// Letters that the title must contain.
+    /// Words in any order. The title has them all, or the document has words that begin with them.
     #[serde(default)]
+    #[param(max_length = 256)]
     search: String,
+    /// Only the documents in this folder, and in the folders in it.
+    folder: Option<String>,
+    /// Only a part of the sender's documents.
+    #[serde(default)]
+    #[param(inline)]
+    view: View,
     /// Number of documents to skip.
     #[serde(default)]
     offset: usize,
@@ -86,7 +96,9 @@ impl Read {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rename {
-    title: String,
+    title: Option<String>,
+    /// Its folder, such as `Projects/2026`. An empty name stands for none.
+    folder: Option<String>,
 }
 
 /// Creates a document. Returns 201 with its metadata.
@@ -104,7 +116,8 @@ pub async fn create(
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let Json(mut new) = body?;
     new.workspace = service.auth.may_create(&claims, new.id.as_deref(), new.workspace).await?;
-    Ok((StatusCode::CREATED, Json(service.catalog.create(new).await?)))
+    let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
+    Ok((StatusCode::CREATED, Json(service.create(meta).await?)))
 }
 
 /// Lists the documents of a workspace that the sender may read, last changed first. It also tells the
@@ -120,20 +133,26 @@ pub async fn list(
     Caller(claims): Caller,
     query: Result<Query<List>, QueryRejection>,
 ) -> Result<Json<DocumentList>, HttpError> {
-    let Query(List { workspace, search, offset, limit }) = query?;
-    let search = Search::new(&search);
+    let Query(List { workspace, search, folder, view, offset, limit }) = query?;
+    let limit = catalog::checked_limit(limit)?;
     let (role, documents) = match service.auth.listed(&claims, workspace).await? {
-        Listed::Workspace(workspace) => {
-            (claims.role, service.catalog.list(workspace, &search, offset, limit).await?)
+        Visible::Workspace(workspace) => {
+            let wanted =
+                Wanted { workspace: catalog::workspace(workspace)?, search, folder, view, offset, limit };
+            (claims.role, service.finder.list(&claims, &wanted).await?)
         }
-        Listed::Document(id) => {
+        Visible::Document(id) => {
             let meta = match service.info(&id).await {
-                Ok(meta) => search.finds(&meta.title).then_some(meta),
+                Ok(meta) => {
+                    (Search::new(&search).finds(&meta.title) && view == View::All && folder.is_none())
+                        .then_some(meta)
+                }
                 Err(CatalogError::Unknown(_)) => None,
                 Err(error) => return Err(error.into()),
             };
-            let documents = meta.into_iter().skip(offset).take(limit.unwrap_or(1)).collect();
-            (service.auth.role(&claims, &id).await?, documents)
+            let role = service.auth.role(&claims, &id).await?;
+            let listed = meta.map(|meta| Listed { meta, role, starred: false, excerpt: None });
+            (role, listed.into_iter().skip(offset).take(limit).collect())
         }
     };
     let may_create = service.auth.may_create(&claims, None, None).await.is_ok();
@@ -162,12 +181,17 @@ pub async fn read(
     if format.as_deref() == Some("info") {
         return Ok(Json(service.info(&id).await?).into_response());
     }
-    if let Some(file) = files::wanted(format.as_deref(), sheet.as_deref()) {
-        return files::download(&service, &claims, &id, file, sheet).await;
-    }
-    let format: Format = format.as_deref().unwrap_or("json").parse().map_err(HttpError::bad_request)?;
-    let body = service.read(&claims, &id, format).await?;
-    Ok(([(CONTENT_TYPE, format.content_type())], body).into_response())
+    let name = format.as_deref().unwrap_or("json");
+    let response = match files::wanted(Some(name), sheet.as_deref()) {
+        Some(file) => files::download(&service, &claims, &id, file, sheet).await?,
+        None => {
+            let format: Format = name.parse().map_err(HttpError::bad_request)?;
+            ([(CONTENT_TYPE, format.content_type())], service.read(&claims, &id, format).await?)
+                .into_response()
+        }
+    };
+    service.auth.audit.record(&claims, Action::Exported, Some(&id), name).await;
+    Ok(response)
 }
 
 /// Answers like [`read`], without a body and its length. So it does not load the document.
@@ -204,7 +228,7 @@ pub async fn exists(
     Ok(([(CONTENT_TYPE, content_type)], unknown).into_response())
 }
 
-/// Gives a document a new title.
+/// Gives a document a new title, or puts it into a folder.
 ///
 /// # Errors
 ///
@@ -219,9 +243,26 @@ pub async fn rename(
     id: Result<Path<String>, PathRejection>,
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
-    let (id, Json(Rename { title })) = (document_id(id)?, body?);
+    let (id, Json(Rename { title, folder })) = (document_id(id)?, body?);
     service.auth.allow(&claims, &id, Role::Write).await?;
-    Ok(Json(service.catalog.rename(service.info(&id).await?, title).await?))
+    if title.is_none() && folder.is_none() {
+        return Err(HttpError::bad_request("the body names neither a title nor a folder"));
+    }
+    // Nothing is changed unless both are valid.
+    Catalog::describe(NewDocument {
+        kind: "text".into(),
+        title: title.clone(),
+        folder: folder.clone(),
+        ..NewDocument::default()
+    })?;
+    let mut meta = service.info(&id).await?;
+    if let Some(title) = title {
+        meta = service.catalog.rename(meta, title).await?;
+    }
+    if let Some(folder) = folder {
+        meta = service.catalog.file(meta, &folder).await?;
+    }
+    Ok(Json(meta))
 }
 
 /// Deletes a document and returns 204. Clients that have it open are told.
@@ -239,7 +280,7 @@ pub async fn delete(
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
     service.auth.allow(&claims, &id, Role::Admin).await?;
-    service.delete(&id).await?;
+    service.delete(&id, &claims).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -5,9 +5,11 @@ use axum::http::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
+use shared::client::ClientError;
 use shared::limits::HTTP_BODY_BYTES_MAX;
 
 use crate::auth::Denied;
+use crate::auth::members::MemberError;
 use crate::catalog::CatalogError;
 use crate::program::Problem;
 
@@ -87,12 +89,28 @@ impl From<Problem> for HttpError {
     }
 }
 
+impl From<ClientError> for HttpError {
+    fn from(error: ClientError) -> HttpError {
+        HttpError(error.into())
+    }
+}
+
+impl From<MemberError> for HttpError {
+    fn from(error: MemberError) -> HttpError {
+        match error {
+            MemberError::Unknown => HttpError::not_found(error),
+            MemberError::Conflict(_) => HttpError::conflict(error),
+            MemberError::Cluster(error) => error.into(),
+        }
+    }
+}
+
 impl From<Denied> for HttpError {
     fn from(denied: Denied) -> HttpError {
         match denied {
             Denied::Token(_) => HttpError::unauthorized(denied),
             Denied::Elsewhere | Denied::Role(_) | Denied::ChosenId => HttpError::forbidden(denied),
-            Denied::Away(_) => HttpError::unavailable(denied),
+            Denied::Away(error) => error.into(),
         }
     }
 }

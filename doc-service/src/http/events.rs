@@ -158,7 +158,10 @@ fn framed(events: &[Bytes]) -> Vec<Bytes> {
 /// Writes the message about a refused request, or about the end of the events.
 fn error(problem: Problem, request: Value) -> Bytes {
     let mut message = json!(problem.details());
-    (message["type"], message["request"]) = ("error".into(), request);
+    message["type"] = "error".into();
+    if !request.is_null() {
+        message["request"] = request;
+    }
     message.to_string().into()
 }
 

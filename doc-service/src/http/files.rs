@@ -18,8 +18,7 @@ use rustidocs_sheet::Locale;
 use rustidocs_sheet::genesis::genesis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shared::client::Command;
-use shared::client::document::{DocumentClient, LogId, State as StoredState};
+use shared::client::document::LogId;
 use shared::limits::FILE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
@@ -31,12 +30,12 @@ use utoipa::{IntoParams, ToSchema};
 use super::query::Switch;
 use super::{Caller, HttpError};
 use crate::auth::Claims;
-use crate::catalog::{CatalogError, Meta, NewDocument};
-use crate::export::{self, ExportError};
+use crate::catalog::{Catalog, CatalogError, Meta, NewDocument};
+use crate::export;
+use crate::program::Problem;
 use crate::program::call::locale;
-use crate::room::request::NOTHING;
-use crate::save::load::{EncodedDocument, Size};
-use crate::save::snapshot;
+use crate::save::load::EncodedDocument;
+use crate::save::whole::Whole;
 use crate::service::Service;
 
 /// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
@@ -47,9 +46,6 @@ const PLACE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Longest time until a file has arrived.
 const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
-
-/// Longest wait until published edits are saved.
-const SAVED_DEADLINE: Duration = Duration::from_secs(20);
 
 /// The bytes of a file.
 #[derive(Debug, ToSchema)]
@@ -142,7 +138,9 @@ pub async fn import(
         let Imported { updates, losses } =
             process::read(&file, &options, random_u64() % FIRST_RESERVED_CLIENT)
                 .map_err(HttpError::bad_request)?;
-        Ok::<_, HttpError>((StoredSheet::of(&updates, weight_max)?, losses))
+        let state = entries::join([&genesis()].into_iter().chain(&updates).map(Vec::as_slice))
+            .map_err(Problem::damaged)?;
+        Ok::<_, HttpError>((Whole::of(Kind::Sheet, state.into(), weight_max)?, losses))
     };
     let (sheet, losses) = task::spawn_blocking(read).await.map_err(HttpError::bad_request)??;
     let new = NewDocument {
@@ -150,72 +148,14 @@ pub async fn import(
         id: import.id,
         title: import.title,
         workspace,
-        keep_deleted: false,
+        ..NewDocument::default()
     };
     // A client that does not wait gets a whole document too.
-    let made = task::spawn(async move { make(&service, new, sheet).await });
+    let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
+    let made =
+        task::spawn(async move { sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta) });
     let meta = made.await.map_err(HttpError::unavailable)??;
     Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses }))))
-}
-
-/// A new sheet as a save would write it. So the service need not load it.
-struct StoredSheet {
-    state: Vec<u8>,
-    /// `None` if its formulas were not computed in time.
-    readable: Option<String>,
-}
-
-impl StoredSheet {
-    fn of(updates: &[Vec<u8>], weight_max: usize) -> Result<StoredSheet, CatalogError> {
-        let state = entries::join([&genesis()].into_iter().chain(updates).map(Vec::as_slice));
-        let state = state.map_err(|bad| CatalogError::Damaged(bad.to_string()))?;
-        let Size { weight, .. } = Size::of_entry(&state);
-        if weight > weight_max {
-            return Err(CatalogError::TooBig(weight));
-        }
-        match export::read(Kind::Sheet, &state, export::Format::Csv) {
-            Err(ExportError::NotComputed) => Ok(StoredSheet { state, readable: None }),
-            readable => Ok(StoredSheet { state, readable: Some(readable?) }),
-        }
-    }
-
-    fn commands(self, id: &DocumentId) -> Vec<Command> {
-        let mut commands =
-            vec![Command::new("SET").key(id.state_key()).arg(StoredState::encode(LogId::START, &self.state))];
-        commands.extend(
-            self.readable.iter().flat_map(|csv| snapshot::write(id, Kind::Sheet, csv, LogId::START, true)),
-        );
-        commands
-    }
-}
-
-/// Creates a document with its content, in one transaction. Returns when it is saved.
-async fn make(service: &Service, new: NewDocument, sheet: StoredSheet) -> Result<Meta, CatalogError> {
-    let meta = service.catalog.create_with(new, |id| sheet.commands(id)).await?;
-    let saved = async {
-        // A later edit is saved only with all that its primary has. But that may be a new primary.
-        publish(&DocumentClient::new(&service.client, &meta.id), vec![NOTHING.to_vec()]).await?;
-        let found = service.client.call(Command::new("EXISTS").key(meta.id.state_key())).await?;
-        if found.as_int() == Some(1) { Ok(()) } else { Err(CatalogError::Busy) }
-    };
-    if let Err(error) = saved.await {
-        // The person is told that nothing was made.
-        service.catalog.delete(&meta).await?;
-        return Err(error);
-    }
-    Ok(meta)
-}
-
-/// Publishes edits. Returns when they are saved.
-pub(super) async fn publish(document: &DocumentClient, updates: Vec<Vec<u8>>) -> Result<(), CatalogError> {
-    let publish = async {
-        for update in updates {
-            document.publish(update).await?;
-        }
-        document.saved().await;
-        Ok(())
-    };
-    timeout(SAVED_DEADLINE, publish).await.unwrap_or(Err(CatalogError::Busy))
 }
 
 /// Returns the format of a file that a request for a document names, if it is one. A csv file of all sheets

@@ -4,12 +4,10 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use serde_json::{Value, json};
 
-use super::caller::bearer;
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::Role;
 use crate::service::Service;
@@ -29,18 +27,28 @@ const SECRET_REASON: &str =
 pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: NoQuery,
-    headers: HeaderMap,
+    caller: Result<Caller, HttpError>,
 ) -> Result<Json<Value>, HttpError> {
+    let may_know =
+        caller.is_ok_and(|Caller(claims)| service.auth.allow_everywhere(&claims, Role::Admin).is_ok());
     match service.health.ask().await {
-        Ok(saved) => Ok(Json(json!({ "status": "ok", "saved": saved.to_string() }))),
-        Err(problem) if may_know(&service, &headers).await => Err(HttpError::unavailable(problem)),
+        Ok(saved) => {
+            // Edits are saved without the object store, so this is no reason to take the service away.
+            let versions = match service.history.as_ref().map(|history| history.store.is_away()) {
+                Some(false) => "ok",
+                Some(true) => "the object store is away",
+                None => "off",
+            };
+            let mut health = json!({ "status": "ok", "saved": saved.to_string(), "versions": versions });
+            if service.health.is_damaged() {
+                health["status"] = "damaged".into();
+                health["damage"] = if may_know { service.damage().await?.into() } else { Value::Null };
+            }
+            Ok(Json(health))
+        }
+        Err(problem) if may_know => Err(HttpError::unavailable(problem)),
         Err(_) => Err(HttpError::unavailable(SECRET_REASON)),
     }
-}
-
-async fn may_know(service: &Service, headers: &HeaderMap) -> bool {
-    let claims = service.auth.enter(bearer(headers)).await;
-    claims.is_ok_and(|claims| service.auth.allow_everywhere(&claims, Role::Admin).is_ok())
 }
 
 /// Returns the counters in Prometheus's text format, to whoever may do everything.

@@ -23,14 +23,17 @@ Write in a document (ID is a name of your choice, such as notes or project/42/pa
   What the service cannot take closes the connection for good, with a code of 4400 to 4499 and the reason in words.
 
 Look after documents:
-  GET    /documents                                   the list; ?search= &workspace= &offset= &limit=
+  GET    /documents                                   the list; ?search= &folder= &workspace= &offset= &limit=
+                                                      &view=recent, starred or shared
   POST   /documents                                   a new one: {\"kind\": \"text\" or \"sheet\", \"title\": \"…\"}
   GET    /documents/ID?format=text                    as it is now: text, csv (a sheet), json; info: only its title and times
   GET    /documents/ID?format=xlsx                    a sheet as a file; tsv, csv: one sheet, &sheet=NAME
   POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body;
                                                       &id= &workspace= &locale= &encoding= &separator= &decimal= &preview=1
-  PATCH  /documents/ID                                {\"title\": \"…\"}
+  PATCH  /documents/ID                                {\"title\": \"…\", \"folder\": \"Projects/2026\"}
   DELETE /documents/ID
+  POST   /copies/ID                                   {\"title\": \"…\"}
+  PUT    /stars/ID, /recent/ID                        DELETE takes the star away
   GET    /roots/ID                                    data beside its text or sheets: names and sizes of the Yjs roots
   DELETE /roots/ID                                    that data is removed; ?name= only one root
 
@@ -47,12 +50,31 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
   DELETE /webhooks/WEBHOOK
   GET    /openapi.json                                all of this for tools
 
-Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for /ws):
+Go back (a slash in ID is %2F here too; docs/VERSIONS.md):
+  GET    /documents/ID/versions                       the newest first; ?before=VERSION
+  POST   /documents/ID/versions                       {\"name\": \"…\"}: names the current content
+  GET    /documents/ID/versions/VERSION               in the formats of the content
+  POST   /documents/ID/versions/VERSION/restore       as a new edit
+  GET    /documents/ID/versions/VERSION/changes       ?since=VERSION; without it, the authors of all content
+  POST   /documents/ID/revert                         {\"author\": {\"id\": \"…\"}, \"since\": UNIX_MS}: takes back their edits
+  GET    /trash                                       deleted documents, for 30 days
+  POST   /trash/ID/restore
+  DELETE /trash/ID                                    for ever, with all its versions
+
+Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for WebSockets and events):
   GET    /access?document=ID                          what you may do: read, write or admin
   GET    /links/ID                                    the links to a document
   POST   /links/ID                                    a new one: {\"role\": \"read\", \"name\": \"Ben\", \"expires\": \"7d\"}
   PATCH  /links/ID?link=LINK                          {\"role\": \"write\"}
   DELETE /links/ID?link=LINK                          it is revoked, also for those who are here
+  PUT    /sharing/ID                                  {\"owner\": \"MEMBER\", \"workspace\": \"read\", \"people\": {\"MEMBER\": \"write\"}}
+  GET    /members                                     people and programs (docs/MEMBERS.md)
+  POST   /members                                     {\"name\": \"Ben\", \"role\": \"write\"}, with \"email\" or \"program\": true
+  PATCH  /members/MEMBER                              {\"name\": \"…\", \"role\": \"…\"}
+  DELETE /members/MEMBER                              its sessions and links end
+  POST   /members/MEMBER/invitations                  to sign in on another device
+  POST   /session                                     {\"invitation\": \"TOKEN\"}; DELETE signs out
+  GET    /audit                                       the newest first; ?before=ID
 
   GET    /healthz                                     whether every primary saves a write now
   GET    /metrics                                     counters, for Prometheus

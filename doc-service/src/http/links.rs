@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use rustidocs_document::people::member::Action;
 use serde::{Deserialize, Serialize};
 use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
 use shared::names::DocumentId;
@@ -16,7 +17,7 @@ use super::{Caller, HttpError, NoQuery};
 use crate::auth::claims::{Scope, is_person};
 use crate::auth::gate::now_s;
 use crate::auth::links::Link;
-use crate::auth::{Claims, Identity, Role, address, lifetime};
+use crate::auth::{Claims, Denied, Identity, Role, address, lifetime};
 use crate::service::Service;
 
 /// Body of `POST /links/{ID}`.
@@ -81,7 +82,14 @@ pub async fn list(
     id: Id,
 ) -> Result<Json<LinkList>, HttpError> {
     let id = allowed(&service, &claims, id).await?;
-    let links = service.auth.links.list(&id, now_s()).await.map_err(HttpError::unavailable)?;
+    let mut links = Vec::new();
+    for link in service.auth.links.list(&id, now_s()).await? {
+        match service.auth.role_of_link(&id, &link.id).await {
+            // The right of its maker has ended.
+            Err(Denied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
+            role => links.push(Link { role: role?, ..link }),
+        }
+    }
     Ok(Json(LinkList { links }))
 }
 
@@ -109,15 +117,33 @@ pub async fn make(
     let expires = expires.map(|time| lifetime::seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
     // The document must exist, because its links end with it.
-    service.info(&id).await?;
-    let link = Link { id: String::new(), role, name, created, expires };
+    let title = service.info(&id).await?.title;
+    let link = Link { id: String::new(), role, name, created, expires, by_member: None, by_link: None }
+        .made_by(&claims);
     let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
     let link = link.ok_or_else(|| {
         HttpError::conflict(format!("a document has at most {DOCUMENT_LINKS_MAX} links: revoke some"))
     })?;
+    if let Err(Denied::Token(_)) = service.auth.role_of_link(&id, &link.id).await {
+        return Err(HttpError::conflict(
+            "this link would open nothing: too many links were made one with another",
+        ));
+    }
+    service
+        .auth
+        .audit
+        .record(&claims, Action::Shared, Some(&id), format!("{title}: {}", describe(&link)))
+        .await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
     let (scope, link_id) = (Scope::Document(id.clone()), Some(link.id.clone()));
-    let token = service.auth.sign(&Claims { scope, role, identity, expires, link: link_id });
+    let token = service.auth.sign(&Claims {
+        scope,
+        role,
+        identity,
+        expires: link.expires,
+        link: link_id,
+        ..Claims::of_everybody()
+    });
     let token = token.ok_or_else(|| HttpError::unavailable("the link cannot be signed"))?;
     Ok((StatusCode::CREATED, Json(MadeLink { link, address: address::path(Some(&id), &token) })))
 }
@@ -139,8 +165,9 @@ pub async fn change(
     let id = allowed(&service, &claims, id).await?;
     let (Query(Which { link }), Json(Change { role })) = (which?, body?);
     let role = role.parse().map_err(HttpError::bad_request)?;
-    let changed = service.auth.change_link(&id, &link, role).await.map_err(HttpError::unavailable)?;
-    changed.map(Json).ok_or_else(no_link)
+    let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(no_link)?;
+    service.auth.audit.record(&claims, Action::Shared, Some(&id), describe(&changed)).await;
+    Ok(Json(changed))
 }
 
 /// Revokes a link and returns 204. Everybody who is connected by it is closed.
@@ -158,10 +185,16 @@ pub async fn revoke(
 ) -> Result<StatusCode, HttpError> {
     let id = allowed(&service, &claims, id).await?;
     let Query(Which { link }) = which?;
-    match service.auth.revoke_link(&id, &link).await.map_err(HttpError::unavailable)? {
-        true => Ok(StatusCode::NO_CONTENT),
-        false => Err(no_link()),
+    if !service.auth.revoke_link(&id, &link).await? {
+        return Err(no_link());
     }
+    service.auth.audit.record(&claims, Action::RevokedLink, Some(&id), format!("link {link}")).await;
+    service.revoked(&link).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn describe(Link { id, name, role, .. }: &Link) -> String {
+    format!("link {id}{} ({role})", name.as_ref().map(|name| format!(" for {name}")).unwrap_or_default())
 }
 
 /// Checks that the sender may manage the links of a document, and that there can be any.

@@ -8,12 +8,14 @@
 //! - [`documents`]: create, list, read, rename, delete.
 //! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]:
 //!   `/documents/{ID}/events`.
+//! - `versions`: `/documents/{ID}/versions`. [`trash`]: `/trash`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
 //! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
 //! - [`help`]: `/help`: all addresses of the service.
 //! - [`health`]: `/healthz` and `/metrics`.
 //! - [`access`]: `/access`: the sender's rights. [`links`]: `/links/{ID}`: links to a document.
+//! - [`members`]: the team, and the audit log. [`session`]: signing in. [`keeping`]: stars and copies.
 //! - [`caller`]: the token of a request. [`origin`]: pages of other origins.
 //! - [`query`]: parameters in addresses. [`error`]: answers to failed requests.
 
@@ -25,14 +27,19 @@ pub mod events;
 pub mod files;
 pub mod health;
 pub mod help;
+pub mod keeping;
 pub mod links;
+pub mod members;
 pub mod openapi;
 pub mod origin;
 pub mod page;
 pub mod programs;
 pub mod query;
 pub mod roots;
+pub mod session;
 pub mod sheets;
+pub mod trash;
+mod versions;
 pub mod webhooks;
 pub mod websocket;
 
@@ -41,7 +48,7 @@ use std::sync::Arc;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{delete, get, post};
+use axum::routing::{delete, get, patch, post, put};
 use axum::{Extension, Router};
 pub use caller::Caller;
 pub use error::HttpError;
@@ -78,6 +85,19 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .route("/roots/{*id}", get(roots::list).delete(roots::remove))
         .route("/access", get(access::access))
         .route("/links/{*id}", get(links::list).post(links::make).patch(links::change).delete(links::revoke))
+        .route("/sharing/{*id}", put(members::share))
+        .route("/members", get(members::list).post(members::add))
+        .route("/members/{id}", patch(members::change).delete(members::remove))
+        .route("/members/{id}/invitations", post(members::invite))
+        .route("/audit", get(members::audit))
+        .route("/session", get(session::ways).post(session::sign_in).delete(session::sign_out))
+        .route("/oidc", get(session::oidc))
+        .route("/stars/{*id}", put(keeping::star).delete(keeping::unstar))
+        .route("/recent/{*id}", put(keeping::opened))
+        .route("/copies/{*id}", post(keeping::copy))
+        .route("/trash", get(trash::list))
+        .route("/trash/{id}", delete(trash::purge))
+        .route("/trash/{id}/restore", post(trash::restore))
         .route("/webhooks", get(webhooks::list).post(webhooks::add))
         .route("/webhooks/{id}", delete(webhooks::remove))
         .route("/openapi.json", get(openapi::description))

@@ -9,7 +9,10 @@ use utoipa::openapi::{Content, Ref, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
 
 use super::error::PROBLEM_TYPE;
-use super::{NoQuery, access, documents, events, files, health, links, programs, roots, webhooks};
+use super::{
+    NoQuery, access, documents, events, files, health, keeping, links, members, programs, roots, session,
+    trash, versions, webhooks,
+};
 use crate::program::call::ProblemDetails;
 
 #[derive(OpenApi)]
@@ -21,6 +24,11 @@ use crate::program::call::ProblemDetails;
         documents::list, documents::create, documents::read, documents::rename, documents::delete,
         programs::read_values, programs::write_values, programs::append_rows, programs::edit,
         programs::read_content, programs::write_content, events::follow,
+        versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
+        keeping::star, keeping::unstar, keeping::opened, keeping::copy,
+        members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
+        session::ways, session::sign_in, session::sign_out,
+        trash::list, trash::restore, trash::purge,
         files::import, roots::list, roots::remove,
         access::access, links::list, links::make, links::change, links::revoke,
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics,

@@ -13,6 +13,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
 use super::HttpError;
+use super::caller::identify;
 use crate::auth::allowed_origins::{Sender, Source};
 use crate::service::Service;
 
@@ -20,7 +21,7 @@ use crate::service::Service;
 const PREFLIGHT_KEPT_S: &str = "600";
 
 /// Stands before all routes.
-pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: Next) -> Response {
+pub async fn guard(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
     let allowed_origins = &service.auth.allowed_origins;
     let headers = request.headers();
     let source = Source {
@@ -31,7 +32,10 @@ pub async fn guard(State(service): State<Arc<Service>>, request: Request, next: 
         has_proxy: [FORWARDED, VIA].iter().any(|name| headers.contains_key(name))
             || ["x-forwarded-for", "x-real-ip"].iter().any(|name| headers.contains_key(*name)),
     };
-    let mut response = match allowed_origins.check(source) {
+    let sender = allowed_origins.check(source);
+    identify(&mut request, sender == Ok(Sender::Own));
+    let headers = request.headers();
+    let mut response = match sender {
         Err(stranger) => {
             service.stranger_log.write("a request was refused", &stranger);
             HttpError::forbidden(stranger).into_response()

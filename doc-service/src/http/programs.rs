@@ -1,5 +1,5 @@
 //! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: programs read and write. The
-//! requests for `…/events` are handed on.
+//! requests for `…/events` and `…/versions` are handed on.
 //!
 //! The id in `/documents/{*id}` may have slashes, so the router cannot tell these addresses from it. They are
 //! taken out before, and a slash in their id is `%2F`.
@@ -17,6 +17,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
+use rustidocs_document::people::member::Action;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
@@ -25,6 +26,7 @@ use utoipa::IntoParams;
 
 use super::documents::DocumentPath;
 use super::files::{Binary, NOT_KEPT};
+use super::versions::{self, VersionPath};
 use super::{Caller, HttpError, events};
 use crate::auth::Role;
 use crate::program::call::{Body, Format, Idempotency, Read, Rendering, Task, Write};
@@ -42,6 +44,12 @@ enum Resource<'a> {
     Edits,
     Content,
     Events,
+    Versions,
+    /// With the id of the version.
+    Version(&'a str),
+    Restore(&'a str),
+    Changes(&'a str),
+    Revert,
 }
 
 /// The range in an address.
@@ -71,7 +79,7 @@ struct ReadValues {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct ReadContent {
+pub(super) struct ReadContent {
     /// The format. Without it, the header `Accept` decides.
     #[serde(rename = "as")]
     #[param(inline)]
@@ -105,7 +113,7 @@ struct WriteContent {
 /// Headers that make a write safe.
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Header)]
-struct Conditions<'h> {
+pub(super) struct Conditions<'h> {
     /// The `ETag` of an earlier answer. After any other edit, the request is refused with 412.
     #[param(rename = "If-Match", nullable = false)]
     if_match: Option<&'h str>,
@@ -138,7 +146,17 @@ pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, 
 
 /// Returns true for the address of a whole file, which may take longer than other requests.
 pub(super) fn is_content(path: &str) -> bool {
-    matches!(resource(path), Some((_, Resource::Content)))
+    matches!(
+        resource(path),
+        Some((
+            _,
+            Resource::Content
+                | Resource::Version(_)
+                | Resource::Restore(_)
+                | Resource::Changes(_)
+                | Resource::Revert
+        ))
+    )
 }
 
 fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
@@ -148,6 +166,14 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "edits" => Resource::Edits,
         "content" => Resource::Content,
         "events" => Resource::Events,
+        "versions" => Resource::Versions,
+        "revert" => Resource::Revert,
+        _ if let Some(version) = rest.strip_prefix("versions/") => match version.split_once('/') {
+            Some((version, "restore")) => Resource::Restore(version),
+            Some((version, "changes")) => Resource::Changes(version),
+            Some(_) => return None,
+            None => Resource::Version(version),
+        },
         _ => Resource::Values(rest.strip_prefix("values/")?),
     };
     Some((id, resource))
@@ -157,9 +183,26 @@ impl Resource<'_> {
     fn methods(self) -> &'static str {
         match self {
             Resource::Values(_) | Resource::Content => "GET, HEAD, PUT",
-            Resource::Rows | Resource::Edits => "POST",
-            Resource::Events => "GET",
+            Resource::Rows | Resource::Edits | Resource::Restore(_) | Resource::Revert => "POST",
+            Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
+            Resource::Versions => "GET, POST",
         }
+    }
+}
+
+impl<'h> Conditions<'h> {
+    pub(super) fn of(parts: &'h Parts) -> Result<Conditions<'h>, HttpError> {
+        let (if_match, idempotency_key) =
+            (text(&parts.headers, IF_MATCH.as_str())?, text(&parts.headers, "idempotency-key")?);
+        Ok(Conditions { if_match, idempotency_key })
+    }
+
+    /// Adds them to the call of a request with this body.
+    pub(super) fn on(self, call: Call, parts: &Parts, body: &[u8]) -> Result<Call, Problem> {
+        let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
+        let idempotency =
+            self.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", body]));
+        Ok(Call { if_match: revisions(self.if_match), idempotency: idempotency.transpose()?, ..call })
     }
 }
 
@@ -175,13 +218,27 @@ async fn answer(
         return events::follow(programs.clone(), id, parts).await;
     }
     let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
-    let conditions = Conditions {
-        if_match: text(&parts.headers, IF_MATCH.as_str())?,
-        idempotency_key: text(&parts.headers, "idempotency-key")?,
-    };
-    let role = if parts.method.is_safe() { Role::Read } else { Role::Write };
+    let is_content = matches!(resource, Resource::Values(_) | Resource::Content);
+    let role = if parts.method.is_safe() && is_content { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
-    let (mut idempotency, mut _place) = (None, None);
+    match resource {
+        Resource::Versions if parts.method.is_safe() => {
+            return versions::list(service, &claims, &id, &parts).await;
+        }
+        Resource::Versions => return versions::name(service, &claims, &id, &parts, body).await,
+        Resource::Version(version) => {
+            return versions::read(service, &claims, &id, VersionPath { version }, &parts).await;
+        }
+        Resource::Restore(version) => {
+            return versions::restore(programs, &claims, &id, VersionPath { version }, &parts).await;
+        }
+        Resource::Changes(version) => {
+            return versions::changes(service, &claims, &id, VersionPath { version }, &parts).await;
+        }
+        Resource::Revert => return versions::revert(programs, &claims, &id, &parts, body).await,
+        _ => {}
+    }
+    let (mut sent, mut _place) = (bytes::Bytes::new(), None);
     let (task, locale) = if role == Role::Read {
         match resource {
             Resource::Values(range) => read_values(RangePath { range: decoded(range)? }, &parts)?,
@@ -199,10 +256,7 @@ async fn answer(
         let body = to_bytes(body, bytes_max).await.map_err(too_long)?;
         // The right may have ended while the body came.
         service.auth.allow(&claims, &id, role).await?;
-        let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
-        let key =
-            conditions.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", &body]));
-        idempotency = key.transpose()?;
+        sent = body.clone();
         match resource {
             Resource::Values(range) => write_values(RangePath { range: decoded(range)? }, &parts, &body)?,
             Resource::Rows => append_rows(&parts, &body)?,
@@ -210,12 +264,12 @@ async fn answer(
             _ => write_content(&parts, body)?,
         }
     };
-    let call = Call {
-        if_match: revisions(conditions.if_match),
-        idempotency,
-        ..Call::new(&claims, locale.as_deref(), task)?
-    };
-    Ok(response(programs.call(&id, call).await?))
+    let call = Conditions::of(&parts)?.on(Call::new(&claims, locale.as_deref(), task)?, &parts, &sent)?;
+    let answer = programs.call(&id, call).await?;
+    if let Body::Content(format, ..) = &answer.body {
+        service.auth.audit.record(&claims, Action::Exported, Some(&id), format.media_type()).await;
+    }
+    Ok(response(answer))
 }
 
 /// Reads cells.
@@ -233,9 +287,13 @@ fn read_values(RangePath { range }: RangePath, parts: &Parts) -> Asked {
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 fn read_content(parts: &Parts) -> Asked {
+    Ok((Task::Read(content_wanted(parts)?), None))
+}
+
+pub(super) fn content_wanted(parts: &Parts) -> Result<Read, HttpError> {
     let ReadContent { format, sheet } = Query::try_from_uri(&parts.uri)?.0;
     let accept = text(&parts.headers, ACCEPT.as_str())?.unwrap_or("*/*");
-    Ok((Task::Read(Read::Content(format.map_or_else(|| accepted(accept), |one| vec![one]), sheet)), None))
+    Ok(Read::Content(format.map_or_else(|| accepted(accept), |one| vec![one]), sheet))
 }
 
 /// Writes cells, from the first cell of the range on.
@@ -281,7 +339,13 @@ fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> Write) ->
     Ok((Task::Write(write(json)), locale))
 }
 
-fn response(Answer { revision, body }: Answer) -> Response {
+pub(super) fn response(Answer { revision, body }: Answer) -> Response {
+    let mut response = body_response(body);
+    response.headers_mut().extend(format!("\"{revision:016x}\"").parse().ok().map(|tag| (ETAG, tag)));
+    response
+}
+
+pub(super) fn body_response(body: Body) -> Response {
     let mut response = match body {
         Body::Json(json) => Json(json).into_response(),
         Body::Content(format, bytes, losses) => {
@@ -295,7 +359,6 @@ fn response(Answer { revision, body }: Answer) -> Response {
             response
         }
     };
-    response.headers_mut().extend(format!("\"{revision:016x}\"").parse().ok().map(|tag| (ETAG, tag)));
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
 }

@@ -13,12 +13,12 @@ use shared::client::document::DocumentClient;
 use shared::names::DocumentId;
 
 use super::documents::{DocumentPath, document_id};
-use super::files::publish;
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::{Claims, Role};
 use crate::catalog::CatalogError;
 use crate::export::ExportError;
 use crate::save::load::EncodedDocument;
+use crate::save::whole::publish;
 use crate::service::Service;
 
 /// Query of `DELETE /roots/{ID}`.
@@ -77,7 +77,7 @@ pub async fn remove(
         let words = "these roots are all that the document has; name the one to remove with ?name=";
         return Err(HttpError::bad_request(words));
     }
-    publish(&DocumentClient::new(&service.client, &id), updates).await?;
+    publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
     // The opened document writes its state without the data.
     let _ = service.directory.hold(&id).await;
     Ok(StatusCode::NO_CONTENT)

@@ -18,7 +18,7 @@ use shared::limits::LONG_MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::rt::task;
 
-use super::caller::bearer;
+use super::caller::{PROTOCOL, bearer};
 use super::query::Switch;
 use super::{HttpError, NoQuery};
 use crate::gateway::hocuspocus;
@@ -172,6 +172,7 @@ pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
         })
     };
     upgrade
+        .protocols([PROTOCOL])
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(BUFFER_BYTES)
         .max_message_size(bytes_max)

@@ -6,7 +6,8 @@ use std::path::Path;
 use shared::rt::fs;
 
 use super::{FOLDER, settings};
-use crate::config::SECRET_FILE;
+use crate::auth::first_link::FIRST_LINK_FILE;
+use crate::config::{OBJECTS_FOLDER, SECRET_FILE};
 
 /// File that shows whether the disk has room. It is there for a moment only.
 const PROBE: &str = "room.probe";
@@ -18,10 +19,11 @@ const PROBE_BYTES: usize = 1024 * 1024;
 /// other files, such as a home, stays as it is.
 pub(super) fn prepare(data: &Path) -> io::Result<()> {
     fs::create_private_dir(&data.join(FOLDER))?;
-    let mut is_ours = true;
+    let (ours, mut is_ours) =
+        ([FOLDER, settings::FILE, SECRET_FILE, FIRST_LINK_FILE, OBJECTS_FOLDER, PROBE], true);
     for entry in fs::read_dir(data)? {
         let entry = entry?;
-        if [FOLDER, settings::FILE, SECRET_FILE, PROBE].iter().any(|name| entry.file_name() == *name) {
+        if ours.iter().any(|name| entry.file_name() == *name) {
             make_private(&entry.path());
         } else {
             is_ours = false;

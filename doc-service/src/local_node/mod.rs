@@ -79,6 +79,20 @@ impl LocalNode {
         Ok(LocalNode { data: data.to_owned(), port, password: settings.password, supervisor })
     }
 
+    /// Makes a client use the node of a data folder, if a service runs it. Returns false otherwise.
+    ///
+    /// # Errors
+    ///
+    /// The settings of that node cannot be read.
+    pub async fn join_running(data: &Path, client: &mut ClientConfig) -> Result<bool, LocalNodeError> {
+        let Some(port) = port::in_use(&data.join(FOLDER)).await else { return Ok(false) };
+        let settings = NodeSettings::of(data)
+            .map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
+        (client.seeds, client.username, client.password) =
+            (vec![Address::new("127.0.0.1", port)], None, settings.password);
+        Ok(true)
+    }
+
     /// Makes a client use this node. Only this folder has its password. So if another node gets the port, the
     /// client does not write there.
     pub fn is_used_by(&self, client: &mut ClientConfig) {

@@ -42,6 +42,12 @@ pub(super) async fn of(folder: &Path) -> Result<u16, LocalNodeError> {
     Err(LocalNodeError::NoPort(*PORTS.start(), *PORTS.end()))
 }
 
+/// Returns the port of the node with these files, if it is running.
+pub(super) async fn in_use(folder: &Path) -> Option<u16> {
+    let port = known(folder).ok()??;
+    (!is_free(port).await).then_some(port)
+}
+
 /// The port of an earlier start.
 fn known(folder: &Path) -> Result<Option<u16>, LocalNodeError> {
     let name = || folder.display().to_string();

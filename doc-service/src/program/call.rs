@@ -73,6 +73,10 @@ pub enum Write {
     Commands(Value),
     /// Replaces the content. Only CSV and TSV take a sheet.
     Content(Format, Bytes, Option<String>),
+    /// Brings back the content of an earlier state of the document.
+    Restore(Bytes),
+    /// Applies the update that takes back somebody's edits.
+    Revert(Bytes),
 }
 
 /// The form of the cells in an answer.
@@ -332,7 +336,14 @@ impl From<CatalogError> for Problem {
             CatalogError::Exists(_) => (StatusCode::CONFLICT, "exists"),
             CatalogError::Refused(_) => (StatusCode::BAD_REQUEST, "invalid"),
             CatalogError::Damaged(_) => (StatusCode::INTERNAL_SERVER_ERROR, "damaged"),
-            CatalogError::Busy | CatalogError::TooBig(_) | CatalogError::Cluster(_) => {
+            CatalogError::Cluster(ref error) if error.is_damage() => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "damaged")
+            }
+            CatalogError::Busy
+            | CatalogError::StoreAway
+            | CatalogError::Search(_)
+            | CatalogError::TooBig(_)
+            | CatalogError::Cluster(_) => {
                 return Problem::busy(error);
             }
         };

@@ -11,18 +11,25 @@
 //! - `session`: the task of one document. `receipts`: `Idempotency-Key` and `If-Match` among several
 //!   services.
 //! - `replica`: the document. `workbook`, `text`: the work on each kind. `loading`: gets it from its room.
+//! - [`versions`]: names, reads and restores versions, and brings documents back from the trash. [`changes`]:
+//!   who has changed what, and takes it back. `sheet_changes`: the same as tables. `seen`: the texts that
+//!   programs have read.
 //! - [`shapes`]: bodies of requests and answers.
 //! - [`feed`]: the events of a document, for programs that follow it.
 
 pub mod call;
+pub mod changes;
 mod commands;
 pub mod feed;
 mod loading;
 mod receipts;
 mod replica;
+mod seen;
 mod session;
 pub mod shapes;
+mod sheet_changes;
 mod text;
+pub mod versions;
 mod workbook;
 
 use std::collections::HashMap;

@@ -3,11 +3,12 @@
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::people::presence::SheetCursor;
+use rustidocs_document::update::{Bounds, Pieces, Update};
 use rustidocs_document::{Applied, BadUpdate, Document, DocumentOptions, Kind};
 use rustidocs_editor::User;
 use rustidocs_files::Losses;
 use serde_json::{Value, json};
-use shared::limits::LONG_MESSAGE_BYTES_MAX;
+use shared::limits::{LONG_MESSAGE_BYTES_MAX, PIECE_BYTES};
 use shared::protocol::StateVector;
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::rt::rng;
@@ -78,15 +79,38 @@ impl Replica {
 
     /// Applies an update that a program has sent, now or earlier. It must fit to the document as it is.
     pub(super) fn take(&mut self, update: &[u8]) -> Result<Vec<u8>, Problem> {
-        match self
-            .receive(update)
-            .map_err(|bad| Problem::invalid(format!("the Yjs update is refused: {bad}")))?
+        let refused = |bad| Problem::invalid(format!("the Yjs update is refused: {bad}"));
+        for piece in
+            Pieces::of(Bytes::copy_from_slice(update), Bounds::LONG_MESSAGE, PIECE_BYTES).map_err(refused)?
         {
-            Applied::New | Applied::Known => Ok(update.to_vec()),
-            Applied::Cleaned(_) => Err(Problem::invalid("the Yjs update has edits that fit nowhere")),
-            Applied::Waits => {
-                let words = "the update builds on edits that the document does not have";
-                Err(Problem::new(StatusCode::CONFLICT, "missing_edits", words))
+            match self.receive(&piece).map_err(refused)? {
+                Applied::New | Applied::Known => {}
+                Applied::Cleaned(_) => {
+                    return Err(Problem::invalid("the Yjs update has edits that fit nowhere"));
+                }
+                Applied::Waits => {
+                    let words = "the update builds on edits that the document does not have";
+                    return Err(Problem::new(StatusCode::CONFLICT, "missing_edits", words));
+                }
+            }
+        }
+        Ok(update.to_vec())
+    }
+
+    pub(super) fn text(&mut self) -> Option<&mut TextReplica> {
+        if let Content::Text(text) = &mut self.content { Some(text) } else { None }
+    }
+
+    /// Makes the document like an earlier state, by a new edit.
+    fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<(), Problem> {
+        // A backup may have edits that the document has lost.
+        if !self.document().state_vector().covers(&Update::measure(state).map_err(Problem::damaged)?.1) {
+            made.add(vec![self.take(state)?])?;
+        }
+        match &mut self.content {
+            Content::Workbook(workbook) => workbook.restore(state, made),
+            Content::Text(text) => {
+                text.restore(state, made)?.map_or(Ok(()), |rest| made.add(vec![self.take(&rest)?]))
             }
         }
     }
@@ -133,7 +157,7 @@ impl Replica {
             (Write::Content(format, _, Some(_)), _) if !matches!(format, Format::Csv | Format::Tsv) => {
                 return Err(Problem::invalid("only CSV and TSV take the name of a sheet"));
             }
-            (Write::Content(Format::Yjs, update, _), _) => {
+            (Write::Content(Format::Yjs, update, _) | Write::Revert(update), _) => {
                 made.add(vec![self.take(&update)?])?;
                 json!({})
             }
@@ -150,6 +174,7 @@ impl Replica {
                     "a text is replaced by text/plain or text/markdown, and a sheet by CSV, TSV or xlsx";
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", words));
             }
+            (Write::Restore(state), _) => self.restore(&state, &mut made).map(|()| json!({}))?,
             (Write::Commands(commands), Content::Text(text)) => text.run(commands, &mut made)?,
             (Write::Commands(commands), Content::Workbook(workbook)) => {
                 workbook.run(&mut user, commands, &mut made)?

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use bytes::Bytes;
 use rustidocs_document::Applied;
+use rustidocs_document::history::shapes::Reason;
 use rustidocs_document::people::Author;
 use rustidocs_document::people::person::Person;
 use rustidocs_document::people::presence::SheetCursor;
@@ -22,8 +23,10 @@ use super::call::{Body, Format, Read, Task, Write};
 use super::loading::{Loaded, ROOM_DEADLINE, ReplicaMemory, load};
 use super::receipts::{self, Receipt, Receipts};
 use super::replica::Replica;
-use super::{Answer, Call, Problem};
+use super::seen::Seen;
+use super::{Answer, Call, Problem, versions};
 use crate::gateway::room_connection::{Outgoing, RoomConnection};
+use crate::history::versions::Marker;
 use crate::outbox::{self, CloseReason, Extras, Frame};
 use crate::room::Request;
 use crate::service::Service;
@@ -145,10 +148,9 @@ impl Session {
             Task::Write(write) => write,
             Task::Read(read) => {
                 let revision = self.check_revision(if_match.as_deref()).await?;
-                return Ok(Answer {
-                    revision,
-                    body: self.work(move |replica| replica.read(&user, read)).await?,
-                });
+                let body = self.work(move |replica| replica.read(&user, read)).await?;
+                self.record_sight().await;
+                return Ok(Answer { revision, body });
             }
         };
         let receipts = idempotency
@@ -173,6 +175,15 @@ impl Session {
         Ok(Answer { revision: receipt.revision, body: Body::Json(receipt.answer) })
     }
 
+    /// A read works also where the cluster takes no writes. A later `PUT` then replaces the current text.
+    async fn record_sight(&mut self) {
+        if let Some(sight) = self.replica.as_mut().and_then(Replica::text).and_then(|text| text.sight.take())
+            && let Err(problem) = Seen::record(&self.service.client, &self.id, sight).await
+        {
+            tracing::warn!(document = %self.id, %problem, "it is not recorded what a program has read");
+        }
+    }
+
     async fn check_revision(&mut self, wanted: Option<&[u64]>) -> Result<u64, Problem> {
         let revision = self.work(Replica::revision).await?;
         if wanted.is_none_or(|wanted| wanted.contains(&revision)) {
@@ -194,9 +205,17 @@ impl Session {
     ) -> Result<Receipt, Problem> {
         let (before, is_conditional) = (self.check_revision(if_match.as_deref()).await?, if_match.is_some());
         let (service, id, name) = (self.service.clone(), self.id.clone(), user.name.clone());
+        if let (Write::Content(..), Some(text)) = (&write, self.replica.as_mut().and_then(Replica::text)) {
+            text.seen = Seen::read(&service.client, &id).await?;
+        }
         if is_conditional && !receipts::claim(&service.client, &id, before).await? {
             return Err(Problem::changed());
         }
+        let reason = match write {
+            Write::Content(..) => Some(Reason::BeforeImport),
+            Write::Restore(_) | Write::Revert(_) => Some(Reason::BeforeRestore),
+            _ => None,
+        };
         let written = async {
             let edit = move |replica: &mut Replica| {
                 let (answer, mut made) = replica.write(user, write, is_conditional)?;
@@ -205,7 +224,14 @@ impl Session {
                     made.cursor,
                 ))
             };
-            let (receipt, cursor) = self.work(edit).await?;
+            let (mut receipt, cursor) = self.work(edit).await?;
+            if reason.is_some() && service.history.is_some() && receipt.revision != before {
+                let marker = Marker { version: reason, author: author.clone(), ..Marker::default() };
+                let position = versions::mark(&service, &id, &marker).await?;
+                if reason == Some(Reason::BeforeRestore) {
+                    receipt.answer["undo"] = position.to_string().into();
+                }
+            }
             if let Some(receipts) = receipts
                 && !receipts.begin(&receipt).await?
             {
@@ -214,6 +240,7 @@ impl Session {
             }
             self.show(name, cursor).await;
             self.publish(&receipt, author, receipts).await?;
+            self.record_sight().await;
             Ok(receipt)
         };
         let written: Result<Receipt, Problem> = written.await;
@@ -363,6 +390,7 @@ fn takes_long(task: &Task) -> bool {
     match task {
         Task::Read(Read::Content(formats, _)) => formats.first().is_some_and(is_file),
         Task::Write(Write::Content(format, ..)) => is_file(format),
+        Task::Write(Write::Restore(_)) => true,
         _ => false,
     }
 }

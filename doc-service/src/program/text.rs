@@ -1,16 +1,19 @@
 //! Texts for programs.
 
-use std::collections::VecDeque;
-
+use rustidocs_document::history::restore::restoring;
 use rustidocs_document::text::{self, with_lf};
-use rustidocs_document::{BadUpdate, Document, DocumentOptions, TextDocument, rich};
+use rustidocs_document::update::walk::Id;
+use rustidocs_document::{BadUpdate, Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, rich};
 use rustidocs_editor::text::{apply_to_text, check_plain};
 use serde_json::{Value, json};
-use shared::protocol::state_vector::ClientId;
+use shared::protocol::StateVector;
+use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
+use shared::rt::rng;
 use shared::rt::time::now_ms;
 
 use super::call::Format;
 use super::replica::Made;
+use super::seen::{Seen, Sight};
 use super::shapes::{CommandResult, CommandResults};
 use super::{Problem, commands};
 use crate::catalog::CatalogError;
@@ -19,18 +22,13 @@ use crate::save::changes::Change;
 use crate::save::foreign;
 use crate::save::merge::Written;
 
-/// Most changes between texts that programs have read, and most bytes in them.
-const CHANGES_MAX: usize = 64;
-const CHANGES_BYTES_MAX: usize = 1024 * 1024;
-
-/// A text, with the states in which programs have read it. A new text is merged as the difference from the
-/// one that it is most like. So what people have typed since the program read the text stays.
+/// A text. What people have typed since a program read it stays when the program writes it.
 pub(super) struct TextReplica {
     pub(super) document: TextDocument,
-    /// The text that a program has read or written last.
-    seen: Option<String>,
-    /// The changes that lead back from there, the newest first.
-    changes: VecDeque<Change>,
+    /// The states in which programs have read it. The session sets them before a new text comes.
+    pub(super) seen: Seen,
+    /// What the last call has told its program. The session takes it.
+    pub(super) sight: Option<Sight>,
 }
 
 impl TextReplica {
@@ -41,7 +39,7 @@ impl TextReplica {
     ) -> Result<TextReplica, BadUpdate> {
         let document =
             TextDocument::of(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
-        Ok(TextReplica { document, seen: None, changes: VecDeque::new() })
+        Ok(TextReplica { document, seen: Seen::default(), sight: None })
     }
 
     /// Returns the document in a format, or `None` if it does not have that one.
@@ -60,7 +58,9 @@ impl TextReplica {
             }
             _ => return Ok(None),
         };
-        self.see();
+        self.sight = check_plain(&self.document)
+            .is_ok()
+            .then(|| Sight { read: self.document.visible().to_string(), written: None });
         Ok(Some(exported))
     }
 
@@ -90,38 +90,52 @@ impl TextReplica {
         let written = std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not UTF-8"))?;
         let (current, now_ms) = (self.document.visible().to_string(), now_ms());
         // The merge needs a first change, also if nobody has typed.
-        let typed = Change::typed(self.seen.as_deref().unwrap_or(&current), &current, now_ms);
+        let seen = std::mem::take(&mut self.seen);
+        let typed = Change::typed(seen.text.as_deref().unwrap_or(&current), &current, now_ms);
         let is_edited = !typed.hunks.is_empty();
-        let known: Vec<Change> = [typed].into_iter().chain(self.changes.iter().cloned()).collect();
+        let known: Vec<Change> = [typed].into_iter().chain(seen.changes).collect();
         let changes = if is_conditional { &[][..] } else { &known };
         let (text, hunks) =
             Written { text: &with_lf(written), current: &current, changes, is_edited, now_ms }.merge();
-        self.see();
         let update = foreign::update(&mut self.document, &text, &hunks);
         made.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
-        self.remember(Change { at_ms: now_ms, is_set: true, bytes: text.len(), hunks });
-        self.seen = Some(text);
+        let change = Change { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
+        self.sight = Some(Sight { read: current, written: Some((text, change)) });
         Ok(())
     }
 
-    /// Records that a program has the current text.
-    fn see(&mut self) {
-        let current = self.document.visible().to_string();
-        if let Some(before) = self.seen.take() {
-            self.remember(Change::typed(&before, &current, now_ms()));
+    /// A plain text is changed only where it differs, so that carets and the letters of others keep their
+    /// places. Returns the update for all else, which is still to be applied.
+    pub(super) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<Option<Vec<u8>>, Problem> {
+        let earlier = TextDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
+        let is_plain = has_plain_content(&earlier)? && has_plain_content(&self.document)?;
+        if is_plain {
+            let (text, current) = (earlier.visible().to_string(), self.document.visible().to_string());
+            let (text, hunks) =
+                Written { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }.merge();
+            let update = foreign::update(&mut self.document, &text, &hunks);
+            made.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
         }
-        self.seen = Some(current);
+        let document = self.document.document();
+        if !is_plain || document.others() + earlier.document().others() > 0 {
+            let current = document.encode_since(&StateVector::new()).map_err(Problem::damaged)?;
+            let first = Id { client: rng::random_u64() % FIRST_RESERVED_CLIENT, clock: 0 };
+            let update = restoring(&current, state, first, is_plain.then_some(text::CONTENT))
+                .map_err(Problem::damaged)?;
+            return Ok(Some(update));
+        }
+        Ok(None)
     }
+}
 
-    fn remember(&mut self, change: Change) {
-        if !change.hunks.is_empty() {
-            self.changes.push_front(change);
-        }
-        let mut bytes = 0;
-        let fits = |change: &&Change| {
-            bytes += change.hunks.iter().map(|hunk| size_of_val(hunk) + hunk.deleted.len()).sum::<usize>();
-            bytes <= CHANGES_BYTES_MAX
-        };
-        self.changes.truncate(self.changes.iter().take(CHANGES_MAX).take_while(fits).count());
-    }
+/// Returns true if the root `content` has only letters that typing could write: no formats, and no `\r`.
+fn has_plain_content(text: &TextDocument) -> Result<bool, Problem> {
+    let contents = text::contents(text.document()).map_err(Problem::damaged)?;
+    let is_letters = contents.is_none_or(|contents| {
+        contents
+            .types()
+            .get(text::CONTENT)
+            .is_none_or(|content| content.as_str() == Some(&text.visible().to_string()))
+    });
+    Ok(is_letters && !text.visible().to_string().contains('\r'))
 }

@@ -182,6 +182,13 @@ impl WorkbookReplica {
         Ok(json!(Replaced { not_kept: Some(losses) }))
     }
 
+    /// Makes the workbook as it was in `state`, by a new edit.
+    pub(super) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<(), Problem> {
+        let earlier = SheetDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
+        let edit = self.document.restore(&earlier).map_err(Problem::damaged)?;
+        self.publish(edit, made)
+    }
+
     fn command(
         &mut self,
         user: &mut User,

@@ -294,6 +294,9 @@ impl Actor {
             RoomMessage::Reached(reply) => self.paced.push((now, reply)),
             RoomMessage::SnapshotDiffers => self.saving.ticker.hurry(now),
             RoomMessage::Deleted => return Err(End::Closed(CloseReason::Deleted)),
+            RoomMessage::Reload => {
+                return Err(End::Closed(CloseReason::ClusterAway("the document is being reloaded".into())));
+            }
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);
                 self.room.participants().close_all(&CloseReason::GoingAway);

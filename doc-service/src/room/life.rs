@@ -28,6 +28,7 @@ pub async fn live(
     if matches!(end, End::Closed(CloseReason::ClusterAway(_))) {
         context.metrics.away_total.inc();
     }
+    context.history.iter().for_each(|history| history.upload_soon(&id));
     forget();
     inbox.close();
     while let Some(message) = inbox.recv().await {

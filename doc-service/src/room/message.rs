@@ -39,6 +39,8 @@ pub enum RoomMessage {
     SnapshotDiffers,
     /// The document was deleted: close it without saving.
     Deleted,
+    /// The document was created with other options than the room has: close it.
+    Reload,
     /// The service stops: save, close, and answer.
     Stop(oneshot::Sender<()>),
 }

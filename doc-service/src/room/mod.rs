@@ -54,6 +54,7 @@ pub use state::{Effects, Room};
 
 use crate::beat::Beat;
 use crate::catalog::Catalog;
+use crate::history::History;
 use crate::memory::Memory;
 use crate::metrics::Metrics;
 
@@ -64,6 +65,8 @@ pub struct Context {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
+    /// The history, if the service has an object store.
+    pub history: Option<Arc<History>>,
     /// The memory of all documents.
     pub memory: Arc<Memory>,
     /// Counters of the service.

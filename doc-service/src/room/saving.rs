@@ -115,11 +115,12 @@ impl Actor {
         self.load().await?;
         self.saving.has_saved_last = false;
         self.room.unlogged().begin_save();
-        let is_urgent = std::mem::take(&mut self.saving.doubts_log) || is_last;
+        let doubts_log = std::mem::take(&mut self.saving.doubts_log);
         let (room, asks) = mpsc::channel(1);
         let mut job = Job {
             client: self.context.client.clone(),
             catalog: self.context.catalog.clone(),
+            history: self.context.history.clone(),
             memory: self.context.memory.clone(),
             id: self.id.clone(),
             options: self.options,
@@ -127,8 +128,9 @@ impl Actor {
             holder: self.context.holder.clone(),
             covers: self.saving.covers,
             position: self.position,
-            state: if is_urgent { StateNeed::Urgent } else { self.room.size().need() },
+            state: if doubts_log || is_last { StateNeed::Urgent } else { self.room.size().need() },
             is_modified: std::mem::take(&mut self.saving.is_modified),
+            doubts_log,
             is_last,
             room,
         };

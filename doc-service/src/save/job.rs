@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_document::guard::Broken;
+use rustidocs_document::people::Author;
 use rustidocs_document::update::Update;
 use rustidocs_document::{Document, DocumentOptions, Kind, READ_ONLY_CLIENT, text};
 use rustidocs_sheet::Workbook;
@@ -18,11 +19,13 @@ use shared::rt::time::now_ms;
 use tokio::sync::{mpsc, oneshot};
 
 use super::changes::{self, Change};
-use super::load::Size;
+use super::load::{Size, is_edit};
 use super::snapshot::{self, Stored};
 use super::{foreign, lease};
 use crate::catalog::{Catalog, CatalogError, Found, Meta};
 use crate::export::{self, ExportError};
+use crate::history::History;
+use crate::history::keeping::Trimmed;
 use crate::memory::{self, Memory};
 
 /// Number of attempts of a save. An attempt fails if another client has written meanwhile.
@@ -35,6 +38,8 @@ pub struct Job {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
+    /// The history, if the service has an object store.
+    pub history: Option<Arc<History>>,
     /// The memory for copies of the document.
     pub memory: Arc<Memory>,
     /// Id of the document.
@@ -51,6 +56,8 @@ pub struct Job {
     pub position: LogId,
     /// Need for a new state.
     pub state: StateNeed,
+    /// True if the log may lack edits of the document.
+    pub doubts_log: bool,
     /// True if the document was edited since the last save.
     pub is_modified: bool,
     /// True if the document is being closed, so that the save must release the lease.
@@ -103,7 +110,7 @@ enum Content {
 
 #[derive(Debug)]
 struct Encoded {
-    update: Vec<u8>,
+    update: Bytes,
     known: StateVector,
     /// Updates that wait for others. They are not part of the state, so the log must keep them.
     waiting: Vec<Vec<u8>>,
@@ -123,7 +130,7 @@ impl Capture {
         };
         let encode = || {
             Ok(Encoded {
-                update: document.encode_since(&StateVector::new())?,
+                update: document.encode_since(&StateVector::new())?.into(),
                 known: document.state_vector(),
                 waiting: document.waiting().map(<[u8]>::to_vec).collect(),
                 least_weight: document.least_weight(),
@@ -198,8 +205,12 @@ impl Job {
             return Err(Stop::Again);
         }
         let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
-        self.catch_up(&stored, with_state).await?;
-        if !with_state && self.ask(Ask::HasUnlogged).await? {
+        let mut trimmed = self.catch_up(&stored, with_state).await?;
+        if (!with_state || self.history.is_some()) && self.ask(Ask::HasUnlogged).await? {
+            self.doubts_log = true;
+        }
+        trimmed.has_unlogged = self.doubts_log;
+        if !with_state && self.doubts_log {
             self.state = StateNeed::Urgent;
             return Err(Stop::Again);
         }
@@ -212,8 +223,13 @@ impl Job {
             .await?;
         let Capture { content, state } = self.ask(|reply| Ask::Capture { with_state, reply }).await?;
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
-        let mut size = None;
+        let (mut size, mut is_upload_due) = (None, false);
         if let Some(state) = state {
+            if let Some(history) = &self.history {
+                let (keep, is_due) = history.keep(&self.id, &trimmed, self.position, &state.update);
+                commands.extend(keep);
+                is_upload_due = is_due;
+            }
             let (writes, written) = self.state_commands(state).await?;
             commands.extend(writes);
             size = Some(written);
@@ -228,7 +244,7 @@ impl Job {
             commands.extend(meta.set_missing());
         }
         if is_new || self.is_modified || differs {
-            commands.push(self.note_modified(&meta).await?);
+            commands.push(self.note_modified(&meta, &trimmed.entries).await?);
         }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
@@ -242,14 +258,16 @@ impl Job {
         if is_new {
             self.catalog.webhooks.created(&meta).await;
         }
+        self.history.iter().filter(|_| is_upload_due).for_each(|history| history.upload_soon(&self.id));
         if with_state {
             self.covers = self.position;
         }
         Ok(Saved::Written(size))
     }
 
-    /// Sends the room what it may lack of the cluster's state and log.
-    async fn catch_up(&mut self, stored: &Stored, with_state: bool) -> Result<(), Stop> {
+    /// Sends the room what it may lack of the cluster's state and log. Returns what a new state would
+    /// replace.
+    async fn catch_up(&mut self, stored: &Stored, with_state: bool) -> Result<Trimmed, Stop> {
         let log = DocumentClient::new(&self.client, &self.id);
         let covers = stored.covers().unwrap_or(LogId::START);
         // What is to be trimmed is read again. After a failover, new entries may have ids that were passed.
@@ -276,7 +294,10 @@ impl Job {
             self.ask(|reply| Ask::Merge(entries.to_vec(), reply)).await?;
         }
         self.position = content.position;
-        Ok(())
+        let (progress, entries) = (stored.history(), content.entries);
+        let begins = with_state && self.history.is_some() && progress.is_none();
+        let old_state = if begins { log.load_state().await?.map(|state| state.update) } else { None };
+        Ok(Trimmed { from: covers, progress, old_state, entries, has_unlogged: false })
     }
 
     /// Makes the commands that write the snapshot. Also returns true if it differs from the stored one.
@@ -341,7 +362,7 @@ impl Job {
     }
 
     /// Moves a modified document to the top of its list. Returns the command for its metadata.
-    async fn note_modified(&self, meta: &Meta) -> Result<Command, Stop> {
+    async fn note_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, Stop> {
         let now = now_ms();
         // The document is listed first. The list skips documents that do not exist, but nobody would find a
         // document that is saved and not listed.
@@ -353,7 +374,11 @@ impl Job {
             }
             listed => listed?,
         }
-        Ok(Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string()))
+        let note = Command::new("HSET").key(self.id.meta_key()).arg("modified").arg(now.to_string());
+        let Some(last) = entries.iter().rfind(|entry| is_edit(&entry.update)) else { return Ok(note) };
+        Ok(note
+            .arg("changed_by")
+            .arg(Author::decode(&last.author).and_then(|it| it.name).unwrap_or_default()))
     }
 
     async fn ask<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, Stop> {

@@ -180,13 +180,26 @@ pub async fn encoded(
     found: Found,
 ) -> Result<EncodedDocument, CatalogError> {
     let content = DocumentClient::new(client, id).load().await?;
-    let options @ DocumentOptions { kind, .. } = match found {
+    let options = match found {
         Found::Document(meta) => meta.options(),
         Found::Nothing if content.state.is_some() || !content.entries.is_empty() => Kind::Text.into(),
         Found::Nothing | Found::Deleted => return Err(CatalogError::Unknown(id.clone())),
     };
+    encode(memory, options, content).await
+}
+
+/// Makes one update of a state and the entries after it.
+///
+/// # Errors
+///
+/// The document is damaged or too big, or there is no memory for it in time.
+pub async fn encode(
+    memory: &Memory,
+    options: DocumentOptions,
+    content: CatchUp,
+) -> Result<EncodedDocument, CatalogError> {
     let weighed = weigh(memory, content).await?;
-    let weight = weighed.weight();
+    let (kind, weight) = (options.kind, weighed.weight());
     if let Some(update) = weighed.whole(kind).cloned() {
         return Ok(EncodedDocument { kind, update, weight });
     }

@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //!
+//! - [`whole`]: creates a document with its content.
 //! - [`ticker`]: decides when a save starts. [`lease`]: decides which service saves. [`job`]: one save from
 //!   start to end.
 //! - [`snapshot`]: reads and writes the readable key. [`changes`]: differences between the last snapshots.
@@ -38,3 +39,4 @@ pub mod load;
 pub(crate) mod merge;
 pub mod snapshot;
 pub mod ticker;
+pub mod whole;

@@ -11,6 +11,7 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use crate::catalog::{CatalogError, Found};
+use crate::history::keeping::{PROGRESS_FIELD, Progress};
 use crate::memory;
 
 /// Field of `doc:{ID}:meta` with the digest of the snapshot.
@@ -66,6 +67,11 @@ impl Stored {
     /// Returns the last log entry that the state covers, if there is a state.
     pub fn covers(&self) -> Option<LogId> {
         State::decode_header(self.values[2].as_bytes()?).ok()
+    }
+
+    /// Returns the end of the history, if it reaches the state.
+    pub fn history(&self) -> Option<Progress> {
+        Progress::read(self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str), self.covers()?)
     }
 
     /// Returns the last log entry that the last snapshot showed.

@@ -6,11 +6,12 @@ use std::thread;
 
 use serde_json::{Value, json};
 use shared::testing::curl::curl;
-use shared::testing::{Service, TempFolder, wait};
+use shared::testing::{Cluster, Service, TempFolder, wait};
 
 use crate::support::browser::Browser;
 use crate::support::http::{Answer, request, send};
 use crate::support::stage::{Stage, service_on};
+use crate::support::team::objects;
 use crate::support::ws::Ws;
 
 /// A service with the sheet `shop` and the text `plan`.
@@ -47,8 +48,10 @@ fn etag(answer: &Answer) -> &str {
 
 #[test]
 fn the_commands_of_the_guide_print_what_it_says() {
-    let stage = Stage::ours();
-    let guide = include_str!("../../../docs/API.md");
+    let cluster = Cluster::ours(3, 0);
+    let objects = objects(cluster.folder().path());
+    let stage = Stage::on(cluster, &["--objects", &objects]);
+    let guide = concat!(include_str!("../../../docs/API.md"), include_str!("../../../docs/VERSIONS.md"));
     let blocks = |language: &str| -> Vec<&str> {
         let fenced = guide.split("```").skip(1).step_by(2);
         fenced.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
@@ -193,4 +196,15 @@ fn whole_files_replace_a_sheet_and_a_slash_in_an_id_is_encoded() {
         let copy = read(service, &format!("copy%2F{format}/values/A3:B3?as=formulas")).json();
         assert_eq!(copy["values"], json!([["all", "=SUM(B1:B2)"]]), "{format}");
     }
+}
+
+#[test]
+fn a_new_text_keeps_what_came_through_another_service_since_it_was_read() {
+    let stage = stage();
+    let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
+    put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");
+    let text = read(one, "plan/content").body;
+    write(&other, "plan/edits", &[], json!([{ "do": "append", "text": "Friday: soup\n" }]));
+    put(&other, "plan/content", "text/plain", &text.replace("tea", "coffee"));
+    assert_eq!(read(&other, "plan/content").body, "Monday: coffee\nTuesday: cake\nFriday: soup\n");
 }

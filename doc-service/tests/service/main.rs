@@ -23,6 +23,8 @@
 //! - `events`: programs follow documents, or get webhooks. `examples`: the programs in `examples/`.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
+//! - `versions`: history and the trash. `backup`: archives, and damaged files.
+//! - `members`: invitations, sessions, owners, the audit log. `finding`: search, views and folders.
 //! - `roots`: data beside the text or the sheets of a document.
 //! - `neighbours`: strangers and guests do not take the places of others.
 //! - `health`: settings and faults of servers with which nothing is saved.
@@ -35,6 +37,7 @@
 mod alone;
 mod api;
 mod away;
+mod backup;
 mod browser;
 mod control;
 mod crash;
@@ -43,6 +46,7 @@ mod encrypted;
 mod events;
 mod examples;
 mod files;
+mod finding;
 mod foreign;
 mod health;
 mod histories;
@@ -51,6 +55,7 @@ mod honest;
 mod hostile;
 mod http;
 mod lease;
+mod members;
 mod memory;
 mod moving;
 mod neighbours;
@@ -64,4 +69,5 @@ mod saving;
 mod sheets;
 mod support;
 mod two_services;
+mod versions;
 mod yjs;

@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 use shared::testing::{Cluster, wait};
 
+use crate::support::blocking::Socket;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
 use crate::support::stage::Stage;
@@ -81,6 +82,9 @@ fn rich_text_maps_and_arrays_are_read_by_http_and_in_the_snapshot() {
 fn a_document_that_keeps_deleted_content_shows_an_earlier_snapshot() {
     let mut stage = Stage::ours();
     let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
+    // This client comes before the document is made.
+    let mut early = Socket::open(&stage.address(), "kept", wait::TIMEOUT).unwrap();
+    early.read().unwrap();
     for (name, keep_deleted) in [("kept", true), ("plain", false)] {
         let post =
             |path: &str, body| request(&stage.service, "POST", &format!("/documents{path}"), Some(body));

@@ -25,6 +25,8 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
         id: notes(),
         options: Kind::Text.into(),
         catalog: Catalog::new(client.clone()),
+        history: None,
+        doubts_log: false,
         weight: 0,
         holder: "one of two".into(),
         covers: LogId::START,

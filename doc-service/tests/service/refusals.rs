@@ -9,6 +9,7 @@ use shared::testing::{Cluster, wait};
 use crate::support::http::{Answer, send};
 use crate::support::resp::wait_snapshot;
 use crate::support::stage::Stage;
+use crate::support::team::{User, objects};
 use crate::support::tokens::{SECRET, after_s, by_key, by_secret, forged, keys, pem, token};
 use crate::support::ws::{Ws, new_doc, typed};
 
@@ -32,7 +33,8 @@ fn row(
     words: &'static str,
 ) -> Row {
     let (method, path) = request.split_once(' ').unwrap();
-    let method = ["GET", "POST", "PATCH", "DELETE"].into_iter().find(|known| *known == method).unwrap();
+    let method =
+        ["GET", "POST", "PUT", "PATCH", "DELETE"].into_iter().find(|known| *known == method).unwrap();
     let headers = vec![("authorization", format!("Bearer {token}"))];
     Row { what, method, path: path.to_owned(), headers, body, status, words }
 }
@@ -170,6 +172,62 @@ fn too_little() -> Vec<Row> {
     ]
 }
 
+/// Requests about versions, the trash and the team. Ben is a member who may write, and Rita one who may read.
+fn beyond_the_role([ben, rita]: &[User; 2]) -> Vec<Row> {
+    let (read, write) = (grants("document", "notes", "read"), grants("document", "notes", "write"));
+    let (owner, root) = (grants("document", "notes", "admin"), admin());
+    let (name, person) = (json!({ "name": "x" }), json!({ "name": "x", "role": "admin" }));
+    let (mine, since) = (json!({ "owner": ben.id }), json!({ "author": {}, "since": 0 }));
+    let (own, other) = (format!("/members/{}", ben.id), format!("/members/{}", rita.id));
+    let (elsewhere, null) = ("not for this", Value::Null);
+    let mut rows = Vec::new();
+    let mut add = |request: &str, body: &Value, refusals: &[(&String, u16, &'static str)]| {
+        let body = Some(body.clone()).filter(|body| !body.is_null());
+        rows.push(row("without a token", request, "", body.clone(), 401, "needs a token"));
+        rows.extend(refusals.iter().map(|(token, status, words)| {
+            row("beyond the role", request, token, body.clone(), *status, words)
+        }));
+    };
+    for (request, body) in [
+        ("GET /documents/notes/versions", &null),
+        ("POST /documents/notes/versions", &name),
+        ("GET /documents/notes/versions/current", &null),
+        ("GET /documents/notes/versions/current/changes", &null),
+        ("POST /documents/notes/versions/1-0/restore", &null),
+        ("POST /documents/notes/revert", &since),
+    ] {
+        add(request, body, &[(&read, 403, "role write"), (&rita.token, 403, "role write")]);
+        add(
+            &request.replace("notes", "plan"),
+            body,
+            &[(&write, 403, elsewhere), (&ben.token, 403, elsewhere)],
+        );
+    }
+    for request in ["POST /trash/gone/restore", "DELETE /trash/gone"] {
+        add(request, &null, &[(&ben.token, 404, "your trash"), (&owner, 404, "your trash")]);
+    }
+    for (request, body) in [
+        ("POST /members".to_owned(), &person),
+        (format!("PATCH {own}"), &json!({ "role": "admin" })),
+        (format!("PATCH {other}"), &name),
+        (format!("DELETE {other}"), &null),
+        (format!("POST {other}/invitations"), &null),
+    ] {
+        add(&request, body, &[(&ben.token, 403, "role admin"), (&owner, 403, elsewhere)]);
+    }
+    add("GET /trash", &null, &[]);
+    add("GET /members", &null, &[(&owner, 403, elsewhere)]);
+    add("GET /audit", &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
+    add("PUT /sharing/notes", &mine, &[(&ben.token, 403, "role admin"), (&owner, 403, elsewhere)]);
+    add("PUT /sharing/notes", &json!({ "owner": "x" }), &[(&root, 400, "no member")]);
+    add("DELETE /session", &null, &[(&root, 409, "no session")]);
+    add("POST /copies/notes", &json!({}), &[(&rita.token, 403, "role write"), (&write, 403, elsewhere)]);
+    for request in ["PUT /stars/plan", "DELETE /stars/plan", "PUT /recent/plan"] {
+        add(request, &null, &[(&ben.token, 403, elsewhere), (&owner, 403, elsewhere)]);
+    }
+    rows
+}
+
 /// Requests that mean nothing, and pages that may not ask.
 fn strange() -> Vec<Row> {
     let link = |json: Value| Some(json);
@@ -255,7 +313,7 @@ fn state(stage: &Stage) -> Vec<Value> {
     let mut state: Vec<Value> =
         ["/documents", "/documents?workspace=team", "/documents/notes", "/documents/plan"]
             .into_iter()
-            .chain(["/links/notes", "/links/plan"])
+            .chain(["/links/notes", "/links/plan", "/members", "/trash"])
             .map(read)
             .collect();
     let mut keys: Vec<String> = Vec::new();
@@ -263,7 +321,8 @@ fn state(stage: &Stage) -> Vec<Value> {
         let names = stage.cluster.node(node).wire().call(&["KEYS", "doc*"]).into_elements().unwrap();
         keys.extend(names.iter().filter_map(|name| name.as_str()).map(str::to_owned));
     }
-    keys.retain(|key| !key.ends_with(":lease"));
+    // Reading is in the audit log, and history moves to the object store.
+    keys.retain(|key| !key.ends_with(":lease") && !key.ends_with(":history") && !key.contains("audit"));
     keys.sort();
     state.push(json!(keys));
     state
@@ -274,7 +333,8 @@ async fn stage() -> (Stage, String) {
     let cluster = Cluster::ours(3, 0);
     let keys = keys(cluster.folder().path());
     let mut options: Vec<&str> = keys.iter().map(String::as_str).collect();
-    options.extend(["--allow-origin", "https://app.example", "--save-every", "50ms"]);
+    let objects = objects(cluster.folder().path());
+    options.extend(["--objects", &objects, "--allow-origin", "https://app.example", "--save-every", "50ms"]);
     let stage = Stage::on(cluster, &options);
     let (address, bearer) = (stage.address(), format!("Bearer {}", admin()));
     let ask = |method: &str, path: &str, body: Value| -> Answer {
@@ -289,6 +349,8 @@ async fn stage() -> (Stage, String) {
         // A late save would look like a change by a refused request.
         wait_snapshot(&stage.cluster, id, "ours");
     }
+    ask("POST", "/documents", json!({ "kind": "text", "id": "gone" }));
+    assert_eq!(ask("DELETE", "/documents/gone", json!({})).status, 204);
     let link = ask("POST", "/links/notes", json!({ "role": "admin" })).json();
     let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("DELETE", &path, json!({})).status, 204);
@@ -304,6 +366,8 @@ async fn stage() -> (Stage, String) {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_nobody_may_do_is_refused_in_words_and_changes_nothing() {
     let (stage, revoked) = stage().await;
+    let members = [("Ben", "write"), ("Rita", "read")]
+        .map(|(name, role)| User::admin(&stage.service).welcomes(name, role));
     let (address, before) = (stage.address(), state(&stage));
     let mut rows = Vec::new();
     for (what, token, words) in bad_tokens(&revoked) {
@@ -312,14 +376,15 @@ async fn what_nobody_may_do_is_refused_in_words_and_changes_nothing() {
         rows.push(row(what, "DELETE /documents/notes", &token, None, 401, words));
     }
     rows.extend(too_little());
+    rows.extend(beyond_the_role(&members));
     rows.extend(strange());
     println!("{} requests", rows.len());
     for Row { what, method, path, headers, body, status, words } in rows {
         let headers: Vec<(&str, &str)> =
             headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
         let answer = send(&address, method, &path, &headers, body);
-        assert_eq!(answer.status, status, "{what}: {answer:?}");
-        assert!(answer.error().contains(words), "{what}: {answer:?}");
+        assert_eq!(answer.status, status, "{what}: {method} {path}: {answer:?}");
+        assert!(answer.error().contains(words), "{what}: {method} {path}: {answer:?}");
         assert!(!answer.head.to_lowercase().contains("access-control"), "{what}: {answer:?}");
         assert!(!answer.body.contains("eyJ"), "a token in the answer: {what}: {answer:?}");
         assert_eq!(state(&stage), before, "{what}");

@@ -23,7 +23,7 @@
 //!   them.
 //! - [`rich`]: documents of Tiptap, BlockNote and Lexical as ProseMirror JSON, HTML and Markdown.
 //! - [`people`]: names, colours, carets and rights of people. [`catalog`]: the list of documents.
-//! - [`undo`]: undo of an author's own edits only.
+//! - [`undo`]: undo of an author's own edits only. [`history`]: who wrote what, and the way back.
 //! - [`roots`]: names of the root types. [`other_roots`]: data beside the text or the sheets.
 //!
 //! # The way of an edit
@@ -34,6 +34,7 @@
 
 pub mod catalog;
 pub mod guard;
+pub mod history;
 pub mod other_roots;
 pub mod people;
 pub mod rich;

@@ -392,7 +392,11 @@ fn people_work(steps: Vec<Step>) {
         writers: BTreeMap::new(),
     };
     let mut all = [1, 2, 3].map(replica);
-    for step in steps {
+    let (middle, mut version) = (steps.len() / 2, genesis::genesis());
+    for (at, step) in steps.into_iter().enumerate() {
+        if at == middle {
+            version = all[0].document.document().snapshot().unwrap();
+        }
         match step {
             Step::Acts(person, sheet, act, again) => {
                 let from = REPLICAS[person];
@@ -442,6 +446,15 @@ fn people_work(steps: Vec<Step>) {
         assert_same(&seen(&again), &first, "the document was read anew");
         let unmerged = Workbook::of_state(&replica.document.document().snapshot().unwrap()).unwrap();
         assert_same(&seen_in(&unmerged), &first, "it was read without the merge engine");
+    }
+    // A version comes back for everybody, and so does the one before that restore.
+    let last = all[0].document.document().snapshot().unwrap();
+    for version in [version, last].map(|state| SheetDocument::load(99, &state).unwrap()) {
+        let updates = all[1].document.restore(&version).unwrap().updates;
+        all[2].receive(&updates);
+        all[1..]
+            .iter()
+            .for_each(|replica| assert_same(&seen(&replica.document), &seen(&version), "a restore"));
     }
 }
 

@@ -116,7 +116,7 @@ pub use changes::{Change, Edit};
 pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout};
 pub use dimension::{Axis, Dimension, DimensionKey};
 pub use document::SheetDocument;
-pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange};
+pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange, cell_origin};
 pub use entry::{InputContext, Typed};
 pub use filter::{Condition, Filter, OwnFilter, OwnFilters};
 pub use locale::Locale;

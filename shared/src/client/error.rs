@@ -115,6 +115,11 @@ impl ClientError {
         matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "OOM")
     }
 
+    /// Returns true if the server refused a command because the files of its slot are damaged.
+    pub fn is_damage(&self) -> bool {
+        matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "DAMAGED")
+    }
+
     pub(crate) fn unexpected(command: &str, answer: &crate::resp::Value) -> ClientError {
         ClientError::UnexpectedReply { command: command.to_owned(), answer: answer.to_string() }
     }

@@ -81,12 +81,17 @@ impl Faults {
                     return;
                 }
             }
-            Fault::Wipe(node) => {
+            Fault::Wipe(node) | Fault::Flip(node, _) => {
                 if machine(*node).in_sync.get() < 2 || !self.power_fails(sim, &[*node]) {
                     return;
                 }
-                self.world.count("wiped");
-                self.world.machines[*node].wipe.set(true);
+                if let Fault::Flip(_, choice) = planned.fault {
+                    self.world.count("flipped");
+                    self.world.machines[*node].flip.set(Some(choice));
+                } else {
+                    self.world.count("wiped");
+                    self.world.machines[*node].wipe.set(true);
+                }
             }
             Fault::BrokenDisk(node) => machine(*node).host.set_disk(Disk::Broken),
             Fault::FullDisk(node) => machine(*node).host.set_disk(Disk::Full),
@@ -111,7 +116,9 @@ impl Faults {
     fn mend(&mut self, sim: &mut Sim<'_>, number: u64, fault: &Fault) {
         trace::line("plan", format_args!("mended: {fault:?}"));
         match fault {
-            Fault::Power(node) | Fault::Wipe(node) => self.power_returns(sim, number, &[*node]),
+            Fault::Power(node) | Fault::Wipe(node) | Fault::Flip(node, _) => {
+                self.power_returns(sim, number, &[*node])
+            }
             Fault::Blackout => {
                 self.power_returns(sim, number, &std::array::from_fn::<usize, NODES, _>(|node| node));
             }

@@ -2,7 +2,7 @@
 //! checks it all the time.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ use cluster::config::Settings;
 use cluster::node::Node;
 use cluster::start::RunningNode;
 use shared::limits::RANGES;
-use shared::rt::fs;
+use shared::rt::fs::{self, FileExt};
+use shared::rt::rng::Rng;
 use shared::rt::sim::Disk;
 use tokio::time::sleep;
 
@@ -60,6 +61,9 @@ async fn live(world: &World, machine: &Machine) {
             _ => machine.wipe.set(false),
         }
     }
+    if let Some(choice) = machine.flip.take() {
+        trace::line(&machine.name, format_args!("a bit flips in {:?}", flip(choice)));
+    }
     loop {
         machine.boots.set(machine.boots.get() + 1);
         trace::line(&machine.name, format_args!("starts"));
@@ -101,6 +105,30 @@ fn wipe(folder: &Path) -> io::Result<()> {
         if fs::metadata(&path)?.is_dir() { wipe(&path)? } else { fs::remove_file(&path)? }
     }
     fs::sync_dir(folder)
+}
+
+/// Flips a bit in a file of the log. Each kind of file is as likely as the others.
+fn flip(choice: u64) -> io::Result<PathBuf> {
+    let mut rng = Rng::from_seed(choice);
+    let kind = ["format", "id", "history", "journal", "manifest", "base", "log"][rng.below(7) as usize];
+    let mut files = Vec::new();
+    for folder in (0..RANGES).map(|range| format!("{LOG}/range-{range:02}")).chain([LOG.to_owned()]) {
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            let is_of_kind = path.file_stem().is_some_and(|stem| stem == kind);
+            files.extend((is_of_kind && fs::metadata(&path)?.len() > 0).then_some(path));
+        }
+    }
+    files.sort();
+    let path = files.get(rng.below(files.len().max(1) as u64) as usize).ok_or(io::ErrorKind::NotFound)?;
+    let bytes = fs::read(path)?;
+    // A flipped bit in the last record of a journal cannot be told from a power failure.
+    let used = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+    let end = if kind == "journal" { (used / 4_096).saturating_sub(1) * 4_096 } else { used };
+    let at = rng.below(end.max(1) as u64);
+    let file = fs::OpenOptions::new().write(true).open(path)?;
+    file.write_all_at(&[bytes[at as usize] ^ 0x80], at)?;
+    file.sync_all().map(|()| path.clone())
 }
 
 /// Checks a node until it wants to stop.

@@ -27,6 +27,8 @@ pub(crate) enum Fault {
     /// A power failure of a primary, which comes back without its log. It happens only if the primary's
     /// replica has everything.
     Wipe(usize),
+    /// The same, but only one bit of one file is wrong afterwards. The number chooses it.
+    Flip(usize, u64),
     /// Writing and syncing fail (EIO) until the node starts again.
     BrokenDisk(usize),
     /// Writing fails (ENOSPC) until the node starts again.
@@ -122,7 +124,8 @@ fn planned(rng: &mut Rng, shard: Option<usize>) -> Planned {
         0..=2 => Fault::Kill(node),
         3..=5 => Fault::Power(node),
         6 => Fault::Blackout,
-        7..=8 => Fault::Wipe(node),
+        7 => Fault::Wipe(node),
+        8 => Fault::Flip(node, Rng::from_seed(at << 16 | lasts).next_u64()),
         9 => Fault::BrokenDisk(node),
         10 => Fault::FullDisk(node),
         11..=13 => Fault::Freeze(node),

@@ -39,6 +39,7 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
 
 fn settings(world: &World) -> Settings {
     Settings {
+        objects: None,
         tls: None,
         listen: ([0, 0, 0, 0], SERVICE_PORT).into(),
         data: None,

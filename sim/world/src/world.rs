@@ -59,6 +59,8 @@ pub(crate) struct Machine {
     pub(crate) shown: RefCell<Option<ShownLog>>,
     /// True if its log must be removed before it starts.
     pub(crate) wipe: Cell<bool>,
+    /// Chooses a file and a bit in it, which is flipped before the next start.
+    pub(crate) flip: Cell<Option<u64>>,
     /// Number of copies in sync when it was last seen as primary. 0 if it is not a primary.
     pub(crate) in_sync: Cell<usize>,
     /// Number of times that its process has started.

@@ -103,7 +103,8 @@ fn ports_are_free() -> Outcome {
 fn start_service() -> Result<Service, String> {
     let (listen, seed) =
         (format!("127.0.0.1:{SERVICE_PORT}"), format!("redis://127.0.0.1:{}", cluster::PORT));
-    let arguments = ["--listen", &listen, "--cluster", &seed];
+    let objects = crate::repository::root().join(".local/objects");
+    let arguments = ["--listen", &listen, "--cluster", &seed, "--objects", &objects.to_string_lossy()];
     let mut service = Service::start("the document service", &built("debug").join(SERVICE), &arguments)?;
     reachable(&mut service, SERVICE_PORT)?;
     Ok(service)

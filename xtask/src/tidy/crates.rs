@@ -14,7 +14,9 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     ("persistence", &["shared"]),
     ("cluster", &["shared", "persistence"]),
-    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR]),
+    (OIDC, &[]),
+    (SEARCH, &[]),
+    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, OIDC, SEARCH]),
     ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR]),
     ("xtask", &[]),
 ];
@@ -24,6 +26,8 @@ const SHEET: &str = "rustidocs-sheet";
 const CALC: &str = "rustidocs-calc";
 const EDITOR: &str = "rustidocs-editor";
 const FILES: &str = "rustidocs-files";
+const OIDC: &str = "rustidocs-oidc";
+const SEARCH: &str = "rustidocs-search";
 
 /// Crates that must also build on a machine without a window system, with all that they import.
 const WINDOWLESS: [&str; 2] = ["cluster", "doc-service"];
@@ -34,7 +38,8 @@ const WINDOW_LIBRARIES: [&str; 6] = ["adw", "gdk", "gtk", "libadwaita", "relm4",
 /// Checks the manifest of every crate, and its dependencies.
 pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String> {
     for (name, allowed) in MAY_IMPORT {
-        let path = root.join(name.replace("rustidocs-", "shared/")).join("Cargo.toml");
+        let parent = if [OIDC, SEARCH].contains(name) { "doc-service/" } else { "shared/" };
+        let path = root.join(name.replace("rustidocs-", parent)).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         check_manifest(name, allowed, &manifest, faults);
     }

@@ -24,7 +24,7 @@ const NODE_FLOORS: Floors = &[
     &["commit", "proxy", "replication", "slot_migration"],
     &["server"],
     &["start"],
-    &["process", "rebalance"],
+    &["process", "rebalance", "repair"],
 ];
 
 const SERVICE_FLOORS: Floors = &[
@@ -36,13 +36,14 @@ const SERVICE_FLOORS: Floors = &[
         "config",
         "fetch",
         "health",
+        "history",
         "local_node",
         "log",
         "metrics",
         "outbox",
         "webhooks",
     ],
-    &["export", "memory"],
+    &["export", "finding", "memory"],
     &["save"],
     &["room"],
     &["directory"],
@@ -51,7 +52,7 @@ const SERVICE_FLOORS: Floors = &[
     &["sheet"],
     &["program"],
     &["control"],
-    &["http"],
+    &["backup", "http"],
     &["start"],
 ];
 

@@ -15,6 +15,7 @@ const HANDSHAKE: Duration = Duration::from_secs(1);
 pub(crate) struct Socket(WebSocket<TcpStream>);
 
 /// Error: the service is gone.
+#[derive(Debug)]
 pub(crate) struct Gone;
 
 impl Socket {

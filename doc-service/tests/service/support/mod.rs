@@ -6,6 +6,7 @@ pub(crate) mod http;
 pub(crate) mod lines;
 pub(crate) mod resp;
 pub(crate) mod stage;
+pub(crate) mod team;
 pub(crate) mod tokens;
 pub(crate) mod ws;
 pub(crate) mod yjs;

@@ -1,21 +1,22 @@
 //! Metadata of a document: the hash `doc:{ID}:meta`.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use shared::client::Command;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::resp::Value;
 use utoipa::ToSchema;
 
+use super::Sharing;
 use crate::{DocumentOptions, Kind};
 
 /// Version of the layout of documents. A service does not touch a document with a higher version.
 pub const SCHEMA: u64 = 1;
 
 /// The metadata of a document.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Meta {
     /// The document.
-    #[serde(serialize_with = "id")]
+    #[serde(serialize_with = "write_id", deserialize_with = "read_id")]
     #[schema(value_type = String)]
     pub id: DocumentId,
     /// `text` or `sheet`.
@@ -31,9 +32,20 @@ pub struct Meta {
     /// Version of its layout, see [`SCHEMA`].
     pub schema: u64,
     /// True if deleted content stays in the document, for `Y.snapshot`.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    #[schema(required = false)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_deleted: bool,
+    /// Its folder, such as `Projects/2026`. It is empty for a document in none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub folder: String,
+    /// The name of the person who changed it last, if that is known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub changed_by: String,
+    /// Its owner, and those who have access. Without an owner, it is for its whole workspace.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sharing: Option<Sharing>,
+    /// True if the cluster cannot read the document, because a file is damaged. Only its id is known then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub damaged: bool,
 }
 
 /// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
@@ -51,7 +63,11 @@ pub enum Found {
     Document(Meta),
 }
 
-fn id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::Ok, S::Error> {
+fn read_id<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<DocumentId, D::Error> {
+    String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+}
+
+fn write_id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(id.as_str())
 }
 
@@ -67,6 +83,10 @@ impl Meta {
             modified: now_ms,
             schema: SCHEMA,
             keep_deleted: false,
+            folder: String::new(),
+            changed_by: String::new(),
+            sharing: None,
+            damaged: false,
         }
     }
 
@@ -87,7 +107,13 @@ impl Meta {
             ("schema", self.schema.to_string()),
         ];
         let key = self.id.meta_key();
-        let fields = fields.into_iter().chain(self.keep_deleted.then(|| ("keep_deleted", "1".to_owned())));
+        let optional = [
+            ("keep_deleted", if self.keep_deleted { "1".to_owned() } else { String::new() }),
+            ("folder", self.folder.clone()),
+            ("changed_by", self.changed_by.clone()),
+            ("sharing", self.sharing.as_ref().map(Sharing::to_json).unwrap_or_default()),
+        ];
+        let fields = fields.into_iter().chain(optional.into_iter().filter(|(_, value)| !value.is_empty()));
         fields.map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
     }
 }
@@ -114,6 +140,10 @@ impl Found {
                 "modified" => meta.modified = value.parse().unwrap_or(0),
                 "schema" => meta.schema = value.parse().unwrap_or(SCHEMA),
                 "keep_deleted" => meta.keep_deleted = value == "1",
+                "folder" => meta.folder = value.to_owned(),
+                "changed_by" => meta.changed_by = value.to_owned(),
+                // What cannot be read gives nobody a right.
+                "sharing" => meta.sharing = Some(serde_json::from_str(value).unwrap_or_default()),
                 _ => {}
             }
         }

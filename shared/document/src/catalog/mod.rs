@@ -2,7 +2,8 @@
 //!
 //! # Layout
 //!
-//! - [`meta`]: metadata of one document. [`search`]: finds documents by their titles.
+//! - [`meta`]: metadata of one document. [`search`]: finds documents by their titles. [`sharing`]:
+//!   owners, and who else has access. [`listed`]: the list as one person sees it.
 
 use shared::client::{Client, ClientError, Command, Watched};
 use shared::limits::DOCUMENTS_LISTED_MAX;
@@ -10,12 +11,16 @@ use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 use shared::rt::time::{Duration, now_ms};
 
+pub mod listed;
 pub mod meta;
 pub mod search;
+pub mod sharing;
 
+pub use listed::{Listed, View};
 use meta::LAST_FIELD;
 pub use meta::{Found, Meta, SCHEMA};
 pub use search::Search;
+pub use sharing::Sharing;
 
 /// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
 /// not bring the document back.
@@ -60,7 +65,7 @@ impl Catalog {
             match self.client.watched(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
             {
                 Watched::Done(_) => {
-                    return self.list_as(id, &meta.workspace, meta.created).await.map(|()| true);
+                    return self.list_as(id, &meta.workspace, meta.modified).await.map(|()| true);
                 }
                 Watched::NotWanted => return Ok(false),
                 Watched::Changed => {}
@@ -124,8 +129,17 @@ impl Catalog {
         Ok(documents)
     }
 
-    /// The ids from one place in the list to another, both included.
-    async fn ids(&self, workspace: &str, first: usize, last: usize) -> Result<Vec<DocumentId>, ClientError> {
+    /// Returns the ids from one place in the list to another, both included.
+    ///
+    /// # Errors
+    ///
+    /// The cluster cannot be asked.
+    pub async fn ids(
+        &self,
+        workspace: &str,
+        first: usize,
+        last: usize,
+    ) -> Result<Vec<DocumentId>, ClientError> {
         let range = Command::new("ZREVRANGE")
             .key(workspace_key(workspace))
             .arg(first.to_string())
@@ -134,28 +148,63 @@ impl Catalog {
         Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
     }
 
-    async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
+    /// Reads the metadata of those of these documents that exist, or are [damaged](Meta::damaged).
+    ///
+    /// # Errors
+    ///
+    /// The cluster cannot be asked.
+    pub async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
         // Each document has its own slot. The client pipelines the commands for one node.
         let found = futures_util::future::join_all(ids.iter().map(|id| self.find(id))).await;
         let mut documents = Vec::with_capacity(found.len());
-        for found in found {
-            if let Found::Document(meta) = found? {
-                documents.push(meta);
+        for (id, found) in ids.iter().zip(found) {
+            match found {
+                Ok(Found::Document(meta)) => documents.push(meta),
+                Err(error) if error.is_damage() => {
+                    documents.push(Meta { damaged: true, ..Meta::of_unknown(id, 0) })
+                }
+                other => other.map(drop)?,
             }
         }
         Ok(documents)
     }
 
-    /// Gives a document a new title.
+    /// Sets fields of a document's metadata, such as `title`. Returns false if the document does not exist.
     ///
     /// # Errors
     ///
     /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
     /// the cluster cannot be reached or refuses a command.
+    pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
+        let key = id.meta_key();
+        self.client.check_settings(&key).await?;
+        let set =
+            fields.iter().fold(Command::new("HSET").key(&key), |set, (name, value)| set.arg(name).arg(value));
+        let exists = |found: &[Value]| found.first().and_then(Value::as_int) == Some(1);
+        for _ in 0..CREATE_TRIES {
+            let read = vec![Command::new("HEXISTS").key(&key).arg("created")];
+            match self.client.watched(&[&key], read, |found| exists(found).then(|| vec![set.clone()])).await?
+            {
+                Watched::Changed => {}
+                watched => return Ok(watched != Watched::NotWanted),
+            }
+        }
+        Err(ClientError::Deadline("others write this document all the time".into()))
+    }
+
+    /// Gives a document a new title. That is a change, so it moves to the top of its list.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Catalog::set`].
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
-        self.client.check_settings(&id.meta_key()).await?;
-        let rename = Command::new("HSET").key(id.meta_key()).arg("title").arg(title).idempotent();
-        self.client.call(rename).await.map(drop)
+        let now = now_ms();
+        if let Found::Document(meta) = self.find(id).await?
+            && self.set(id, &[("title", title), ("modified", &now.to_string())]).await?
+        {
+            self.list_as(id, &meta.workspace, now).await?;
+        }
+        Ok(())
     }
 
     /// Deletes a document, and remembers this for a while. So clients that still have the document open do
@@ -173,8 +222,10 @@ impl Catalog {
             id.refused_key(),
             id.state_key(),
             id.log_key(),
+            id.history_key(),
             id.lease_key(),
             id.links_key(),
+            id.seen_key(),
         ];
         let delete = content
             .iter()

@@ -5,7 +5,7 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 /// The accents that Unicode separates from Latin, Greek and Cyrillic letters.
 const ACCENTS: std::ops::RangeInclusive<char> = '\u{300}'..='\u{36f}';
 
-/// Letters that a title must contain. Case and accents do not count.
+/// Words that a title must contain, in any order. Case and accents do not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Search(String);
 
@@ -22,11 +22,20 @@ impl Search {
 
     /// Returns true if the search finds this title.
     pub fn finds(&self, title: &str) -> bool {
-        self.is_empty() || plain(title).contains(&self.0)
+        self.is_empty() || self.finds_plain(&plain(title))
+    }
+
+    /// The same for a title that is [`plain`] already.
+    pub fn finds_plain(&self, title: &str) -> bool {
+        self.0.split_whitespace().all(|word| title.contains(word))
     }
 }
 
-fn plain(text: &str) -> String {
+/// Returns a text in capitals and without accents.
+pub fn plain(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_uppercase();
+    }
     let letters = DecomposingNormalizerBorrowed::new_nfd().normalize_iter(text.chars());
     // In capitals, the Greek sigma has only one form.
     letters.filter(|letter| !ACCENTS.contains(letter)).flat_map(char::to_uppercase).collect()

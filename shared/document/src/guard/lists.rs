@@ -70,15 +70,21 @@ impl<'a> Lists<'a> {
 impl<'l, 'a> Items<'l, 'a> {
     /// Returns the items of a list that are not deleted.
     pub(crate) fn of(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l Block<'a>> {
-        let mut live = Vec::new();
+        let mut live = self.all(parent, key);
+        live.retain(|block| !self.is_deleted(block.id));
+        live
+    }
+
+    /// Returns the items of a list, also the deleted ones.
+    pub(crate) fn all(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l Block<'a>> {
+        let mut all = Vec::new();
         for (first, len) in self.lists.structure.list(parent, key) {
             let Some(blocks) = self.blocks.get(&first.client) else { continue };
             // A block may be part of several adjacent runs.
             let at = blocks.partition_point(|block| block.id.clock < first.clock);
-            let run = blocks[at..].iter().take_while(|block| block.id.clock < first.clock + len);
-            live.extend(run.filter(|block| !self.is_deleted(block.id)));
+            all.extend(blocks[at..].iter().take_while(|block| block.id.clock < first.clock + len));
         }
-        live
+        all
     }
 
     /// Returns the value of a key: the last one that was set, unless it is deleted.
@@ -108,7 +114,7 @@ impl<'l, 'a> Items<'l, 'a> {
         self.lists.named.contains(&(parent, None)) && (children.is_empty() || children.iter().any(is_of_text))
     }
 
-    fn is_deleted(&self, id: Id) -> bool {
+    pub(crate) fn is_deleted(&self, id: Id) -> bool {
         let Some(deletes) = self.deletes.get(&id.client) else { return false };
         let at = deletes.partition_point(|delete| delete.end() <= id.clock);
         deletes.get(at).is_some_and(|delete| delete.id.clock <= id.clock)

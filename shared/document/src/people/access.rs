@@ -20,6 +20,12 @@ pub struct Access {
     /// True if the person may make links to the document.
     #[serde(default)]
     pub links: bool,
+    /// The id of the person, if they are a member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member: Option<String>,
+    /// True if the service has members, and the person may see them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub team: bool,
 }
 
 /// What a person may do. Each role includes the ones before it.
@@ -42,7 +48,7 @@ pub struct BadRole;
 impl Access {
     /// The right of everybody where nobody needs a token.
     pub fn of_everybody() -> Access {
-        Access { role: Role::Admin, name: None, expires: None, links: false }
+        Access { role: Role::Admin, name: None, expires: None, links: false, member: None, team: false }
     }
 
     /// Reads the JSON text. Returns `None` if it is something else.

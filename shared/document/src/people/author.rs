@@ -23,6 +23,13 @@ impl Author {
         serde_json::from_slice(bytes).ok().filter(|author| *author != Author::default())
     }
 
+    /// Returns true if both stand for the same person, or for the same link. A name counts only without
+    /// these.
+    pub fn is(&self, other: &Author) -> bool {
+        (&self.id, &self.link) == (&other.id, &other.link)
+            && (self.id.is_some() || self.link.is_some() || self.name == other.name)
+    }
+
     /// Writes the JSON. An author of whom nothing is known has no bytes.
     pub fn encode(&self) -> Vec<u8> {
         if *self == Author::default() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }

@@ -12,7 +12,7 @@ pub(super) const GC: u8 = 0;
 pub(super) const SKIP: u8 = 10;
 /// Info bits of an item.
 pub(crate) const HAS_ORIGIN: u8 = 0x80;
-pub(super) const HAS_RIGHT_ORIGIN: u8 = 0x40;
+pub(crate) const HAS_RIGHT_ORIGIN: u8 = 0x40;
 pub(crate) const HAS_KEY: u8 = 0x20;
 pub(crate) const KIND: u8 = 0x1f;
 

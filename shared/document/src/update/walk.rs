@@ -145,6 +145,21 @@ impl<'a> Update<'a> {
         (bytes[block.bytes.start] & content::KIND, Reader::new(&bytes[block.content_at..block.bytes.end]))
     }
 
+    /// Returns the value of an update that only writes one `true` or `false`. `bytes` are the bytes that were
+    /// parsed.
+    pub fn only_flag(&self, bytes: &[u8]) -> Option<bool> {
+        /// One value, and the numbers of lib0 for these two.
+        const FLAGS: [([u8; 2], bool); 2] = [([1, 120], true), ([1, 121], false)];
+        let [block @ Block { kind: BlockKind::Item { content: Content::Values, .. }, .. }] = &self.blocks[..]
+        else {
+            return None;
+        };
+        FLAGS
+            .iter()
+            .find(|(encoded, _)| *encoded == bytes[block.content_at..block.bytes.end])
+            .map(|(_, flag)| *flag)
+    }
+
     /// Returns true if the merge engine returns the whole update unchanged.
     pub(crate) fn is_exact(&self) -> bool {
         self.blocks.iter().all(|block| block.is_exact)

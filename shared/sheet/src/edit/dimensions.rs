@@ -12,7 +12,7 @@ use crate::formula::stored::{self, StoredCorner, StoredReference};
 use crate::validation::DataValidation;
 use crate::{Cell, Edit, SHEETS, SheetDocument, growth, key, read};
 
-const DELETED: &str = "d";
+pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";
 const SIZE: &str = "h";
 const FROZEN: &str = "z";
@@ -333,7 +333,7 @@ pub(super) fn put_in_order(txn: &mut TransactionMut<'_>, order: &ArrayRef, befor
 }
 
 /// Returns the key of the attributes of an axis.
-fn attributes(axis: Axis) -> &'static str {
+pub(super) fn attributes(axis: Axis) -> &'static str {
     if axis == Axis::Row { key::ROW_ATTRIBUTES } else { key::COL_ATTRIBUTES }
 }
 

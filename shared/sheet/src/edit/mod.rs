@@ -12,6 +12,7 @@
 //! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
 //! - `clipboard`: copies and pastes ranges, also from other programs. `moving`: pastes cut cells.
 //! - `imported`: fills a new document with the content of a file.
+//! - `restoring`: brings back a version. `reverting`: takes back the edits of one author.
 
 mod attached;
 mod cells;
@@ -30,6 +31,8 @@ mod notes;
 mod outline;
 mod reorder;
 mod replacing;
+mod restoring;
+mod reverting;
 mod rules;
 mod sheets;
 mod styles;
@@ -39,6 +42,7 @@ pub use clipboard::Clipboard;
 pub use formatting::{Sides, StyleChange};
 pub use imported::NotTaken;
 pub(super) use inherited::TakenFormats;
+pub use reverting::cell_origin;
 use rustidocs_document::guard::Broken;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 

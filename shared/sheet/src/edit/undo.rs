@@ -178,7 +178,7 @@ fn is_blank(sheet: &Sheet) -> bool {
 }
 
 /// Returns the lines in which people see content or notes.
-fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<DimensionKey> {
+pub(super) fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<DimensionKey> {
     let cells = sheet.cells.keys().chain(sheet.notes.keys().copied());
     let line = |key: CellKey| if axis == Axis::Row { key.row } else { key.col };
     cells.filter(|key| sheet.position(*key).is_some()).map(line).collect()

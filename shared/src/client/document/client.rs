@@ -226,6 +226,11 @@ impl DocumentClient {
     pub fn log_command(&self, update: &[u8]) -> Command {
         Command::new("XADD").key(self.id.log_key()).arg("*").arg(UPDATE_FIELD).arg(update)
     }
+
+    /// The same for an empty log, which then goes on after this position.
+    pub fn log_command_at(&self, position: LogId, update: &[u8]) -> Command {
+        Command::new("XADD").key(self.id.log_key()).arg(position.to_string()).arg(UPDATE_FIELD).arg(update)
+    }
 }
 
 fn state(answer: Value) -> Result<State, ClientError> {

@@ -17,6 +17,9 @@ use crate::resp::Value;
 use crate::rt::time::{Duration, Instant, timeout_at};
 use crate::slot::Slot;
 
+/// Most keys that are tried on one primary.
+const KEYS_MAX: usize = 8;
+
 impl Client {
     /// Saves a small write on every primary, in the way of an edit.
     ///
@@ -24,18 +27,29 @@ impl Client {
     /// A primary refuses the write, or does not confirm it within this time.
     pub async fn prove_saving(&self, within: Duration) -> Result<(), ClientError> {
         let (map, deadline) = (self.slot_map(), Instant::now() + within);
-        let keys = map.shards().iter().filter_map(|shard| key_at(&map, &shard.primary));
-        try_join_all(keys.map(|key| save(self.core(), key, deadline))).await.map(drop)
+        let prove = async |primary| {
+            let mut saved = Ok(());
+            for key in keys_at(&map, primary) {
+                saved = save(self.core(), key, deadline).await;
+                // A node with a damaged range saves in its other ones.
+                if !saved.as_ref().is_err_and(ClientError::is_damage) {
+                    break;
+                }
+            }
+            saved
+        };
+        try_join_all(map.shards().iter().map(|shard| prove(&shard.primary))).await.map(drop)
     }
 }
 
-/// Returns a key that belongs to this primary, if it has slots. It matches the patterns that allow a user
+/// Returns a few keys that belong to this primary, if it has slots. They match the patterns that allow a user
 /// the keys and channels of documents.
-fn key_at(map: &SlotMap, primary: &Address) -> Option<String> {
+fn keys_at(map: &SlotMap, primary: &Address) -> Vec<String> {
     let is_its = |slot| map.owner(slot) == Some(primary);
-    Slot::all().find(|slot| is_its(*slot))?;
+    let count = Slot::all().filter(|slot| is_its(*slot)).take(KEYS_MAX).count();
     // The numbers below 110,000 reach every slot.
-    (0..u32::MAX).map(|tag| format!("doc:{{{tag}}}:health")).find(|key| is_its(Slot::of_key(key.as_bytes())))
+    let keys = (0..u32::MAX).map(|tag| format!("doc:{{{tag}}}:health"));
+    keys.filter(|key| is_its(Slot::of_key(key.as_bytes()))).take(count).collect()
 }
 
 async fn save(core: &Core, key: String, deadline: Instant) -> Result<(), ClientError> {

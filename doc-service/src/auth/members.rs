@@ -1,0 +1,272 @@
+//! The members of the team, kept in the cluster: the hash `docs:members` (`docs/decisions/members.md`).
+//!
+//! The field `ID` is a member. A field `ID/PASS` is one of its sessions or invitations. A token names both,
+//! and is valid only while both are there. The hash holds no token and no password.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rustidocs_document::people::member::{Member, MemberState};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use shared::client::{Client, ClientError, Command, Watched};
+use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX};
+use shared::resp::Value;
+use shared::rt::rng;
+
+use super::Role;
+use super::gate::now_s;
+
+/// The key of the hash.
+pub const MEMBERS_KEY: &str = "docs:members";
+
+/// Attempts of a change. One fails if another change comes between.
+const TRIES: usize = 16;
+
+/// The members of a cluster.
+#[derive(Debug)]
+pub struct Members(Client);
+
+/// A session, the token of a program, or an invitation.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pass {
+    /// True if it can only be exchanged for a session, once.
+    pub is_invitation: bool,
+    /// Its end, Unix seconds.
+    pub expires: Option<u64>,
+    /// The member who has made an invitation. One for somebody else ends when they are no administrator any
+    /// more.
+    pub by: Option<String>,
+}
+
+/// A member, with what only the service knows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Account {
+    /// The member.
+    pub member: Member,
+    /// Its id at the identity provider, after the first sign-in there.
+    pub subject: Option<String>,
+    /// Its passes, by their ids.
+    #[serde(skip)]
+    pub passes: BTreeMap<String, Pass>,
+}
+
+/// All members, by their ids.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Team(pub BTreeMap<String, Account>);
+
+/// Reasons why a member is not changed.
+#[derive(Debug, thiserror::Error)]
+pub enum MemberError {
+    /// There is no such member, or it was removed.
+    #[error("there is no such member")]
+    Unknown,
+    /// The change contradicts the team as it is. The text says how.
+    #[error("{0}")]
+    Conflict(String),
+    /// The cluster fails.
+    #[error("the cluster: {0}")]
+    Cluster(#[from] ClientError),
+}
+
+impl Members {
+    /// The members in the cluster of this client.
+    pub fn new(client: Client) -> Members {
+        Members(client)
+    }
+
+    /// Reads all members.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn team(&self) -> Result<Team, ClientError> {
+        Ok(Team::read(self.0.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
+    }
+
+    /// Returns a member that was not removed, and this pass of it if it is still valid.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn find(&self, id: &str, pass: &str) -> Result<Option<(Member, Option<Pass>)>, ClientError> {
+        let found =
+            self.0.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}"))).await?;
+        let Some([account, pass]) = found.elements() else { return Ok(None) };
+        let member =
+            read::<Account>(account).map(|it| it.member).filter(|it| it.state != MemberState::Removed);
+        Ok(member.map(|member| (member, read(pass).filter(Pass::is_valid))))
+    }
+
+    /// Changes the team, as one step among all services. `change` may be called several times.
+    ///
+    /// # Errors
+    ///
+    /// The error of `change`, or the cluster fails.
+    pub async fn change<T>(
+        &self,
+        change: impl Fn(&mut Team) -> Result<T, MemberError>,
+    ) -> Result<T, MemberError> {
+        for _ in 0..TRIES {
+            let (read, mut result) =
+                (vec![Command::new("HGETALL").key(MEMBERS_KEY)], Err(MemberError::Unknown));
+            let watched = self.0.watched(&[MEMBERS_KEY], read, |replies| {
+                let mut team = Team::read(replies.first()?.clone());
+                let old = team.fields();
+                team.0.values_mut().for_each(|account| account.passes.retain(|_, pass| pass.is_valid()));
+                result = change(&mut team);
+                team.end_orphaned_invitations();
+                let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
+                let gone = old
+                    .keys()
+                    .filter(|field| !new.contains_key(*field))
+                    .map(|field| command("HDEL").arg(field));
+                let set = new.iter().filter(|(field, value)| old.get(*field) != Some(value));
+                let commands: Vec<_> =
+                    gone.chain(set.map(|(field, value)| command("HSET").arg(field).arg(value))).collect();
+                Some(commands).filter(|commands| result.is_ok() && !commands.is_empty())
+            });
+            if watched.await? != Watched::Changed {
+                return result;
+            }
+        }
+        Err(ClientError::Deadline("others change the members all the time".into()).into())
+    }
+}
+
+impl Team {
+    /// Ends the members and the passes with these ids.
+    pub fn end(&mut self, revoked: &BTreeSet<String>) {
+        for (id, account) in &mut self.0 {
+            account.passes.retain(|id, _| !revoked.contains(id));
+            if revoked.contains(id) {
+                account.remove();
+            }
+        }
+    }
+
+    fn end_orphaned_invitations(&mut self) {
+        let members = self.0.values().map(|account| &account.member);
+        let admins = members.filter(|it| it.role == Role::Admin && it.state != MemberState::Removed);
+        let admins: BTreeSet<String> = admins.map(|admin| admin.id.clone()).collect();
+        for (id, account) in &mut self.0 {
+            account
+                .passes
+                .retain(|_, pass| pass.by.as_ref().is_none_or(|by| by == id || admins.contains(by)));
+        }
+    }
+
+    /// Reads the fields of the hash.
+    pub fn of_fields<'f>(fields: impl Iterator<Item = (&'f str, &'f [u8])> + Clone) -> Team {
+        let accounts =
+            fields.clone().filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
+        let mut team = Team(accounts.collect());
+        for ((id, pass), json) in fields.filter_map(|(field, json)| Some((field.split_once('/')?, json))) {
+            if let Some((account, read)) = team.0.get_mut(id).zip(serde_json::from_slice(json).ok()) {
+                account.passes.insert(pass.to_owned(), read);
+            }
+        }
+        team
+    }
+
+    /// Writes the fields of the hash.
+    pub fn fields(&self) -> BTreeMap<String, String> {
+        let mut fields = BTreeMap::new();
+        for (id, account) in &self.0 {
+            fields.insert(id.clone(), json!(account).to_string());
+            fields.extend(
+                account.passes.iter().map(|(name, pass)| (format!("{id}/{name}"), json!(pass).to_string())),
+            );
+        }
+        fields
+    }
+
+    /// Returns a member that was not removed.
+    ///
+    /// # Errors
+    ///
+    /// There is none with this id.
+    pub fn account(&mut self, id: &str) -> Result<&mut Account, MemberError> {
+        self.0
+            .get_mut(id)
+            .filter(|account| account.member.state != MemberState::Removed)
+            .ok_or(MemberError::Unknown)
+    }
+
+    /// Adds a member.
+    ///
+    /// # Errors
+    ///
+    /// The team is full, or a member has this address.
+    pub fn add(
+        &mut self,
+        name: &str,
+        email: Option<&str>,
+        role: Role,
+        state: MemberState,
+    ) -> Result<&mut Account, MemberError> {
+        let email = email.map(str::to_lowercase);
+        if self.0.len() >= MEMBERS_MAX {
+            return Err(MemberError::Conflict(format!("a team has at most {MEMBERS_MAX} members")));
+        }
+        let has_it = |it: &&Account| {
+            email.is_some() && it.member.email == email && it.member.state != MemberState::Removed
+        };
+        if let Some(other) = self.0.values().find(has_it) {
+            return Err(MemberError::Conflict(format!("{} has this address already", other.member.name)));
+        }
+        let member = Member { id: new_id(), name: name.to_owned(), email, role, state, created: now_s() };
+        Ok(self.0.entry(member.id.clone()).or_insert(Account {
+            member,
+            subject: None,
+            passes: BTreeMap::new(),
+        }))
+    }
+
+    fn read(hash: Value) -> Team {
+        let pairs = hash.into_pairs().unwrap_or_default();
+        Team::of_fields(pairs.iter().filter_map(|(field, json)| Some((field.as_str()?, json.as_bytes()?))))
+    }
+}
+
+impl Account {
+    /// Adds a pass. Returns the member, and the id of the pass.
+    pub fn issue(&mut self, pass: Pass) -> (Member, String, Pass) {
+        if self.passes.len() >= MEMBER_PASSES_MAX {
+            let first = self.passes.iter().min_by_key(|(_, pass)| pass.expires).map(|(id, _)| id.clone());
+            self.passes.retain(|id, _| Some(id) != first.as_ref());
+        }
+        if !pass.is_invitation && self.member.state == MemberState::Invited {
+            self.member.state = MemberState::Active;
+        }
+        let id = new_id();
+        self.passes.insert(id.clone(), pass.clone());
+        (self.member.clone(), id, pass)
+    }
+
+    /// Ends all rights of the member, for good.
+    pub fn remove(&mut self) {
+        self.member.state = MemberState::Removed;
+        self.passes.clear();
+    }
+}
+
+impl Pass {
+    /// Makes a pass that is valid for some days.
+    pub fn for_days(days: u64, is_invitation: bool) -> Pass {
+        Pass { is_invitation, expires: Some(now_s() + days * 24 * 3_600), by: None }
+    }
+
+    fn is_valid(&self) -> bool {
+        self.expires.is_none_or(|expires| expires > now_s())
+    }
+}
+
+/// Ids need not be secret, because tokens are signed.
+fn new_id() -> String {
+    format!("{:016x}", rng::random_u64())
+}
+
+fn read<T: DeserializeOwned>(json: &Value) -> Option<T> {
+    serde_json::from_slice(json.as_bytes()?).ok()
+}
