@@ -237,7 +237,7 @@ const requests = {
     await page.goto('/')
     await page.getByText('Show older documents').waitFor()
     await page.locator('[type=search]').fill('nothing')
-    await page.getByText('No document is called “nothing”.').waitFor()
+    await page.getByText('No document has “nothing”.').waitFor()
     await page.locator('[type=search]').fill('RESUME')
     await page.route('**/access?*', () => {}, { times: 1 })
     await page.getByText('Old résumé').click()

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
-import { clipboard, faults, line, person, saved, serve, until, withClipboard } from './chromium.mjs'
+import { accessible, clipboard, faults, line, person, saved, serve, until, withClipboard } from './chromium.mjs'
 
 /** Longest time until a silent line is noticed, and until everything is back after it. */
 const NOTICED_MS_MAX = 10_000
@@ -14,6 +14,7 @@ const ana = { text: await person('Ana') }
 const cleo = { text: await person('Cleo', { viewport: { width: 390, height: 780 }, hasTouch: true, isMobile: true }) }
 const ben = await person('Ben')
 for (const somebody of [ana, cleo]) somebody.sheet = await somebody.text.context().newPage()
+const gus = await person('Gus')
 const pages = [ana.text, ana.sheet, cleo.text, cleo.sheet]
 
 /** The address of the list of documents. */
@@ -54,6 +55,29 @@ async function menu (page, name) {
   return entries
 }
 
+async function choose (page, name, entry) {
+  await button(page, name).click()
+  await page.getByRole('menuitem', { name: entry, exact: true }).click()
+}
+
+/** Checks a page for barriers. With a folder in `RUSTIDOCS_PICTURES`, it takes a light and a dark picture too. */
+async function look (page, name) {
+  await accessible(page)
+  for (const colorScheme of process.env.RUSTIDOCS_PICTURES === undefined ? [] : ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme })
+    await page.screenshot({ path: `${process.env.RUSTIDOCS_PICTURES}/${name}-${colorScheme}.png` })
+  }
+}
+
+/** Lets a member in. The share dialog stays open. */
+async function shareWith (page, name, right) {
+  await button(page, 'Share').click()
+  await page.getByRole('combobox', { name: 'Add a member…' }).selectOption({ label: name })
+  const choice = page.getByRole('combobox', { name, exact: true })
+  await choice.selectOption(right)
+  await until(`${name} has the right`, async () => await choice.inputValue() === right)
+}
+
 async function inTime (what, work) {
   const start = performance.now()
   await work()
@@ -66,6 +90,7 @@ const requests = {
   /** Ana makes a text and a sheet, and lets Cleo in. Returns the addresses for Ben's windows. */
   async begin (links) {
     await ana.text.goto(onLine(links.ana))
+    if (links.ana.includes('#join=')) await button(ana.text, 'Sign in').click()
     await ana.text.getByRole('heading', { name: 'No documents yet' }).waitFor()
     list = ana.text.url()
     const toText = await makeAndShare(ana.text, 'New text')
@@ -131,11 +156,81 @@ const requests = {
       assert.equal(await page.getByRole('textbox', { name: 'Title', exact: true }).inputValue(), id)
     }
     assert.equal(await page.getByRole('link', { name: 'All documents' }).evaluate(link => link.href), list)
-    await button(page, 'More about this document').click()
-    await page.getByRole('menuitem', { name: 'Delete' }).click()
+    await choose(page, 'More about this document', 'Delete')
     await button(page, 'Delete').click()
     await page.waitForURL(list)
     await page.close()
+  },
+
+  /** Ana invites Gus. He empties the text and the sheet, and deletes a third document. */
+  async guestDestroys () {
+    const page = ana.list = await ana.text.context().newPage()
+    await page.goto(list)
+    await choose(page, 'Trash, members and account', 'Members')
+    await page.getByRole('textbox', { name: 'Name', exact: true }).fill('Gus')
+    await button(page, 'Invite').click()
+    await gus.goto(await page.getByRole('textbox', { name: 'Invitation' }).inputValue())
+    await look(page, 'members')
+    await button(gus, 'Sign in').click()
+    await gus.getByRole('heading', { name: 'No documents yet' }).waitFor()
+    await page.goto(`${list}d/plans/2027/été`)
+    await Promise.all([ana.text, ana.sheet, page].map(page => shareWith(page, 'Gus', 'admin')))
+    await look(ana.text, 'share')
+    await Promise.all([ana.text, ana.sheet].map(page => page.keyboard.press('Escape')))
+
+    await gus.goto(page.url())
+    await choose(gus, 'More about this document', 'Delete')
+    await button(gus, 'Delete').click()
+    await gus.waitForURL(list)
+    for (const [open, target] of [[ana.sheet, cell(gus, 'A1')], [ana.text, editor(gus)]]) {
+      await gus.goto(open.url())
+      await saved(gus)
+      await target.click()
+      await gus.keyboard.press('Control+a')
+      await gus.keyboard.press('Delete')
+      await (open === ana.text ? requests.show({ text: '', cells: {} }) : shows(open, 'C1', ''))
+    }
+  },
+
+  /** Ana takes back what Gus did to the text, restores the rest, and removes him. */
+  async ownerMends (wanted) {
+    await choose(ana.text, 'More about this document', 'Version history')
+    await ana.text.locator('.changes del[title=Gus]').waitFor()
+    await look(ana.text, 'text-history')
+    await button(ana.text, 'Gus · Take back…').click()
+    await button(ana.text, 'Take back').click()
+    await choose(ana.sheet, 'More about this document', 'Version history')
+    await ana.sheet.locator('.changes del[title=Gus]', { hasText: 'offline' }).waitFor()
+    await look(ana.sheet, 'sheet-history')
+    await ana.sheet.getByRole('button', { name: 'Before a large change' }).first().click()
+    await button(ana.sheet, 'Restore this version').click()
+    for (const page of [ana.text, ana.sheet]) {
+      await page.getByText('The document was changed for everybody.').waitFor()
+      await button(page, 'Close').click()
+    }
+    await requests.show(wanted)
+
+    const page = ana.list
+    await page.goto(list)
+    await choose(page, 'Trash, members and account', 'Trash')
+    await button(page, 'Restore: plans/2027/été').waitFor()
+    await look(page, 'trash')
+    await button(page, 'Restore: plans/2027/été').click()
+    await page.keyboard.press('Escape')
+    await button(page, 'Star plans/2027/été').click()
+    await page.getByRole('searchbox').fill('cleo still')
+    await page.getByRole('link', { name: wanted.text }).waitFor()
+    await page.getByRole('searchbox').fill('')
+    await look(page, 'list')
+    await choose(page, 'Trash, members and account', 'Members')
+    await button(page, 'Remove: Gus').click()
+    await button(page, 'Remove').click()
+    await gus.locator('.banner', { hasText: 'has ended' }).waitFor()
+    await page.reload()
+    await choose(page, 'Trash, members and account', 'Audit log')
+    await page.getByRole('listitem').filter({ hasText: 'Gus deleted' }).filter({ hasText: 'plans/2027/été' }).waitFor()
+    await look(page, 'audit')
+    await editor(ana.text).click()
   },
 
   /** One message takes seven seconds to the service, and as long to the others. */

@@ -13,6 +13,10 @@ export interface Access {
   expires: number | null
   /** True if this person may make links here. */
   links: boolean
+  /** The id of this person, if they are a member. */
+  member?: string
+  /** True if the service has members, and this person may see them. */
+  team?: boolean
 }
 
 /** A service without rights lets everybody do everything. */

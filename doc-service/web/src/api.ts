@@ -3,7 +3,8 @@
 import { ROOT } from './address'
 import { messages } from './messages'
 import { SILENCE_S_MAX } from './reach'
-import { tokenFor } from './tokens'
+import type { Role } from './session'
+import { SESSION, tokenFor } from './tokens'
 
 /** What the service says of a document. */
 export interface DocumentInfo {
@@ -15,6 +16,35 @@ export interface DocumentInfo {
   created: number
   /** Unix milliseconds. */
   modified: number
+  /** Such as `Projects/2026`. */
+  folder?: string
+  /** The name of the person who changed it last. */
+  changed_by?: string
+  sharing?: Sharing
+  /** True if the cluster cannot read it. */
+  damaged?: boolean
+}
+
+/** The owner of a document, and the roles of others. Members are named by their ids. */
+export interface Sharing {
+  owner: string
+  workspace: Role | null
+  people: Record<string, Role>
+}
+
+/** A document in the list of one person. */
+export interface Listed extends DocumentInfo {
+  role: Role
+  starred?: boolean
+  /** Some words around one that was searched. */
+  excerpt?: string
+}
+
+/** A person, link or program that has done something. */
+export interface Author {
+  id?: string
+  link?: string
+  name?: string
 }
 
 /** A failed request, with the reason as a sentence for the person. */
@@ -83,7 +113,7 @@ export const isAway = (error: unknown): boolean => error instanceof RequestError
 
 async function send(method: string, path: string, body: unknown, token: string | null, wait: number): Promise<Answer> {
   const headers: Record<string, string> = {}
-  if (token !== null) headers.authorization = `Bearer ${token}`
+  if (token !== null && token !== SESSION) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
   if (body !== undefined) headers['content-type'] = isFile ? 'application/octet-stream' : 'application/json'
   const sent = isFile ? body : body === undefined ? null : JSON.stringify(body)
@@ -118,6 +148,7 @@ async function exchange(address: string, options: RequestInit, wait: number): Pr
 const json = async <T>({ status, content }: Answer): Promise<T> => (status === 204 ? null : JSON.parse(await content.text())) as T
 
 async function reason(answer: Answer): Promise<string> {
+  const { error } = await json<{ error?: string }>(answer).catch(() => ({ error: undefined }))
   switch (answer.status) {
     case 401:
       return messages.noToken
@@ -129,12 +160,8 @@ async function reason(answer: Answer): Promise<string> {
     case 504:
       return messages.unreachable
     case 503:
-      return messages.clusterAway
+      // Without the object store, only versions and the trash are away.
+      return error?.includes('object store') ? messages.refused(error) : messages.clusterAway
   }
-  try {
-    const { error } = await json<{ error: string }>(answer)
-    return messages.refused(error)
-  } catch {
-    return messages.refused(String(answer.status))
-  }
+  return messages.refused(error ?? String(answer.status))
 }

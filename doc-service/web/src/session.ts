@@ -2,7 +2,7 @@
 
 import type { Access } from './access'
 import { keepOwnName, ownName, type Person, person } from './person'
-import { tokenFor } from './tokens'
+import { SESSION, tokenFor } from './tokens'
 
 /** What a person may do. */
 export type Role = 'read' | 'write' | 'admin'
@@ -27,8 +27,8 @@ export interface Status {
 
 /** Handed to `open` of `text/` and `sheet/`. */
 export interface Session {
-  /** The token for this document: `y-websocket` and other WebSockets take it as the parameter `token`. */
-  readonly token: string | null
+  /** The subprotocols of a WebSocket. They carry the token, so it stands in no address and no log. */
+  readonly protocols: string[]
   readonly role: Role
   readonly canWrite: boolean
   /** The name of this person. It may change while the document is open. */
@@ -48,8 +48,9 @@ export interface Session {
 export function session(document: string, access: Access, report: Session['report']): Session {
   let self = person(access.name ?? ownName())
   const listeners = new Set<() => void>()
+  const token = tokenFor(document)
   return {
-    token: tokenFor(document),
+    protocols: token === null || token === SESSION ? [] : ['rustidocs', `token.${token}`],
     role: access.role,
     canWrite: access.role !== 'read',
     get name() {

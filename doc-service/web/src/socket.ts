@@ -32,7 +32,10 @@ export class Socket {
   private isHeard = false
   private isClosed = false
 
-  constructor(address: string) {
+  constructor(
+    address: string,
+    private readonly protocols: string[],
+  ) {
     // After failed WebSockets, browsers hold new ones back: Firefox for up to a minute. They do not hold back requests.
     if (failed === 0) this.connect(address)
     else
@@ -59,7 +62,7 @@ export class Socket {
   }
 
   private connect(address: string): void {
-    this.socket = new WebSocket(address)
+    this.socket = new WebSocket(address, this.protocols)
     this.socket.binaryType = 'arraybuffer'
     this.socket.onopen = () => this.onopen?.()
     this.socket.onmessage = ({ data }) => this.take(data as string | ArrayBuffer)

@@ -14,6 +14,12 @@ const TOKENS_MAX = 200
 /** Three parts in base64url. The last one is a signature of at least 32 bytes. No heading has this form. */
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]{43,}$/
 
+/** Stands for the session of a member. Its token is in a cookie that no script can read. */
+export const SESSION = 'session'
+
+/** Returns true if this browser has a session, though that may have ended. */
+export const hasSession = (): boolean => document.cookie.split('; ').includes('rustidocs_member=1')
+
 /** Tokens by document; the workspace's has the empty name. */
 type Tokens = Map<string, string>
 
@@ -63,7 +69,8 @@ export function takeTokenFromAddress(): boolean {
 
 /** Returns all tokens that may be good for a document, or for the list. The strongest is the first. */
 export function tokensFor(document = ''): string[] {
-  const found = [document, ''].flatMap(name => [ofTab.tokens.get(name), ofBrowser.tokens.get(name)])
+  const links = document === '' ? [] : [ofTab.tokens.get(document), ofBrowser.tokens.get(document)]
+  const found = [...links, ofTab.tokens.get(''), hasSession() ? SESSION : undefined, ofBrowser.tokens.get('')]
   return [...new Set(found)].filter(token => token !== undefined)
 }
 
@@ -96,3 +103,8 @@ export function keepToken(document: string, token: string): void {
 
 /** Returns the documents for which this person was given links. */
 export const invitedTo = (): string[] => [...ofBrowser.tokens.keys()].filter(document => document !== '')
+
+/** Forgets all tokens, so that the next person at this browser has none of them. */
+export function forgetTokens(): void {
+  for (const store of [ofTab, ofBrowser]) store.change(tokens => tokens.clear())
+}

@@ -1,11 +1,11 @@
 // What people do with whole documents.
 
-import { documentPath } from '../address'
-import { type DocumentInfo, request, requestText } from '../api'
+import { documentPath, pagePath } from '../address'
+import { type DocumentInfo, request, requestText, WAIT_MS } from '../api'
 import { save, saveFile } from '../files'
 import { messages } from '../messages'
 import type { Role } from '../session'
-import { openDialog } from '../ui/dialog'
+import { askForText, openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
 
@@ -22,7 +22,7 @@ export async function rename({ id }: DocumentInfo, title: string): Promise<void>
 /** Asks if a document is to be deleted, and deletes it. */
 export function askToDelete({ id, title }: DocumentInfo, done: () => void): void {
   const run = async (): Promise<void> => {
-    await request('DELETE', documentPath(id), { document: id })
+    await request('DELETE', documentPath(id), { document: id, wait: WAIT_MS.work })
     done()
   }
   openDialog(messages.deleteQuestion(title), [h('p', {}, messages.deleteHint)], {
@@ -30,6 +30,16 @@ export function askToDelete({ id, title }: DocumentInfo, done: () => void): void
     isDangerous: true,
     run,
   })
+}
+
+/** Returns the entry of a menu that asks for a title, makes a copy, and opens it. */
+export function copying({ id, title }: DocumentInfo): MenuItem {
+  const copy = async (title: string): Promise<void> => {
+    const made = await request<DocumentInfo>('POST', `/copies/${encodeURIComponent(id)}`, { body: { title }, wait: WAIT_MS.work })
+    location.assign(pagePath(made.id))
+  }
+  const { makeCopy, copyOf } = messages.finding
+  return { label: makeCopy, icon: 'copy', run: () => askForText(makeCopy, messages.title, copyOf(title), makeCopy, copy) }
 }
 
 /** Entries of a menu that change a whole document, as far as the service allows this role to. */

@@ -8,11 +8,13 @@ import { reachable } from '../reach'
 import { type Role, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { keep, recall } from '../storage'
+import { signInOffer } from '../team/account'
+import { tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { menuButton } from '../ui/menu'
-import { askToDelete, changes, create, downloads, rename } from './actions'
+import { type MenuItem, menuButton } from '../ui/menu'
+import { askToDelete, changes, copying, create, downloads, rename } from './actions'
 import { Keyboard } from './keyboard'
 import { People } from './people'
 import { isOnlyHere, StatusLine } from './status'
@@ -53,7 +55,18 @@ export async function showDocument(id: string): Promise<void> {
     icon('share'),
     h('span', {}, messages.share),
   )
+  const history: MenuItem = {
+    label: messages.history.title,
+    icon: 'history',
+    run: async () => (await import('../history/dialog')).openHistory(info),
+  }
+  // A guest has only the link to this document.
+  const hasList = tokenFor() !== null || tokenFor(id) === null
+  // Without an answer, the document is only missing among the recent ones.
+  if (tokenFor() === tokenFor(id)) void request('PUT', `/recent/${encodeURIComponent(id)}`).catch(() => {})
   const menu = menuButton(messages.moreAboutDocument, () => [
+    ...(me.canWrite ? [history] : []),
+    ...(hasList ? [copying(info)] : []),
     ...downloads(info),
     // A sheet prepares its paper itself.
     {
@@ -170,7 +183,14 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: R
   if (error.status !== 404 || role === 'read') {
     return fill(
       main,
-      h('div', { class: 'empty', role: 'alert' }, h('h1', {}, messages.notOpened), h('p', {}, error.message), again),
+      h(
+        'div',
+        { class: 'empty', role: 'alert' },
+        h('h1', {}, messages.notOpened),
+        h('p', {}, error.message),
+        error.status === 401 && signInOffer(),
+        again,
+      ),
     )
   }
   const problem = h('p', { class: 'error', role: 'alert', hidden: true })

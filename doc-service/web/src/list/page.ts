@@ -1,8 +1,8 @@
-// The list of documents: search, make, rename, delete.
+// The list of documents: search, views, folders, and the ways to the trash and the team.
 
-import { access } from '../access'
+import { type Access, access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
+import { type DocumentInfo, type Listed, type RequestError, request, WAIT_MS } from '../api'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
@@ -10,10 +10,12 @@ import { messages } from '../messages'
 import { reachable } from '../reach'
 import type { Role } from '../session'
 import { HAS_EDITS, keep, recall } from '../storage'
+import { accountItems, signInOffer } from '../team/account'
 import { invitedTo, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
-import { fill, h, say } from '../ui/dom'
+import { fill, h, say, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
+import { grouped, type MenuItem, menuButton } from '../ui/menu'
 import { Row } from './row'
 
 /** Time between two reads of the list, as in the window. */
@@ -30,8 +32,9 @@ const INVITED_MAX = 50
 
 /** The first documents of the list, or of those that a search finds. */
 interface Listing {
-  search: string
-  documents: DocumentInfo[]
+  /** What was asked for: see `List.query`. */
+  query: string
+  documents: Listed[]
   isWhole: boolean
 }
 
@@ -70,6 +73,11 @@ class List {
     h('button', { type: 'button', onclick: openFile }, icon('sheet'), messages.files.openFile),
   )
 
+  private readonly views = h('nav', { class: 'views', 'aria-label': messages.view, hidden: true })
+  private readonly folders = h('datalist', { id: 'folders' })
+  private readonly account = h('div', { class: 'account' })
+  /** The chosen view or folder as a part of a query. It is empty for all documents. */
+  private view = ''
   private readonly known = new Map<string, Row>()
   private pages = 1
   private recent: Listing | null = null
@@ -86,12 +94,20 @@ class List {
     const brand = h('span', { class: 'brand' }, 'RustiDocs')
     fill(
       document.body,
-      h('header', { class: 'bar list-bar' }, brand, h('div', { class: 'search', role: 'search' }, icon('search'), this.search)),
+      h(
+        'header',
+        { class: 'bar list-bar' },
+        brand,
+        h('div', { class: 'search', role: 'search' }, icon('search'), this.search),
+        this.account,
+      ),
       h(
         'main',
         { class: 'list' },
         this.trouble,
         h('div', { class: 'list-head' }, h('h1', {}, messages.documents), this.making),
+        this.views,
+        this.folders,
         this.note,
         this.rows,
         this.older,
@@ -118,13 +134,13 @@ class List {
     if (this.isReading || this.isRefused) return
     this.isReading = true
     try {
-      if (this.making.hidden) this.role = (await access()).role
+      if (this.making.hidden) this.showAccess(await access())
       this.recent = await this.listing('')
       this.trouble.hidden = true
       this.making.hidden = this.role === 'read'
       this.show()
-      // A search that has failed is tried again.
-      if (this.found?.search !== this.wanted && this.searchTimer === undefined) this.searchSoon()
+      // A search that has failed is tried again, and a view is kept new.
+      if ((this.found?.query !== this.query || this.wanted === '') && this.searchTimer === undefined) this.searchSoon()
     } catch (error) {
       await this.showTrouble(error as RequestError)
     } finally {
@@ -132,12 +148,58 @@ class List {
     }
   }
 
-  private async listing(search: string): Promise<Listing> {
-    const listing: Listing = { search, documents: [], isWhole: false }
-    const options = search === '' ? {} : { wait: WAIT_MS.work }
+  private showAccess(rights: Access): void {
+    this.role = rights.role
+    if (this.account.hasChildNodes()) return
+    const { team } = messages
+    const trash: MenuItem = {
+      label: messages.trash.title,
+      run: async () => (await import('../history/trash')).openTrash(this.refresh),
+    }
+    const members: MenuItem = {
+      label: team.members,
+      run: async () => (await import('../team/members')).openMembers(rights.member),
+    }
+    const audit: MenuItem = { label: team.audit, run: async () => (await import('../team/members')).openAudit() }
+    const admins = rights.role !== 'admin' ? [] : rights.team ? [members, audit] : [audit]
+    const items = grouped([trash], admins, accountItems(rights))
+    fill(
+      this.account,
+      h('span', { class: 'quiet' }, rights.name),
+      menuButton(team.menu, () => items),
+    )
+  }
+
+  /** Shows a button for each view, and for each folder of these documents. */
+  private showViews(documents: Listed[]): void {
+    const around = (folder: string): string[] => folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
+    const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : around(folder))))].sort()
+    if (this.views.hidden || folders.join('\n') !== [...this.folders.options].map(({ value }) => value).join('\n')) {
+      const button = (value: string, label: string, isFolder = false): HTMLElement => {
+        const onclick = (): void => {
+          this.view = value
+          this.searchSoon()
+        }
+        return h('button', { type: 'button', value, onclick }, isFolder && icon('folder'), label)
+      }
+      fill(this.folders, ...folders.map(value => h('option', { value })))
+      fill(
+        this.views,
+        ...Object.entries(messages.finding.views).map(([view, label]) => button(view === 'all' ? '' : `&view=${view}`, label)),
+        ...folders.map(folder => button(`&folder=${encodeURIComponent(folder)}`, folder, true)),
+      )
+      this.views.hidden = false
+    }
+    for (const button of this.views.querySelectorAll('button'))
+      setAttribute(button, 'aria-pressed', String(button.value === this.view))
+  }
+
+  private async listing(query: string): Promise<Listing> {
+    const listing: Listing = { query, documents: [], isWhole: false }
+    const options = query === '' ? {} : { wait: WAIT_MS.work }
     for (let page = 0; page < this.pages && !listing.isWhole; page++) {
-      const path = `/documents?search=${encodeURIComponent(search)}&limit=${PAGE}&offset=${page * PAGE}`
-      const { documents } = await request<{ documents: DocumentInfo[] }>('GET', path, options)
+      const path = `/documents?limit=${PAGE}&offset=${page * PAGE}${query}`
+      const { documents } = await request<{ documents: Listed[] }>('GET', path, options)
       listing.documents.push(...documents)
       listing.isWhole = documents.length < PAGE
     }
@@ -148,12 +210,17 @@ class List {
     return this.search.value.trim()
   }
 
+  /** The view and the search as the end of a query. */
+  private get query(): string {
+    return this.view + (this.wanted === '' ? '' : `&search=${encodeURIComponent(this.wanted)}`)
+  }
+
   /** Shows at once what is found among the known documents. The service searches all of them. */
   private searchSoon(): void {
     clearTimeout(this.searchTimer)
-    const search = this.wanted
+    const { query } = this
     const timer = setTimeout(() => {
-      void this.listing(search)
+      void this.listing(query)
         .then(
           found => {
             if (this.searchTimer !== timer) return
@@ -167,7 +234,7 @@ class List {
         })
     }, SEARCH_AFTER_MS)
     this.searchTimer = timer
-    if (search === '' || this.isRefused) {
+    if (query === '' || this.isRefused) {
       clearTimeout(timer)
       this.searchTimer = undefined
       this.found = null
@@ -183,9 +250,10 @@ class List {
 
   private show(): void {
     if (this.recent === null || this.isRefused) return
-    const documents = [...this.recent.documents]
-    const ids = new Set(documents.map(({ id }) => id))
-    if (!this.recent.isWhole) documents.push(...(this.found?.documents.filter(({ id }) => !ids.has(id)) ?? []))
+    const found = this.found?.query === this.query ? this.found.documents : []
+    const ids = new Set(found.map(({ id }) => id))
+    const documents = [...found, ...this.recent.documents.filter(({ id }) => !ids.has(id))]
+    this.showViews(this.recent.documents)
     const token = tokenFor()
     const now = Date.now()
     const gone = new Set(this.known.keys())
@@ -196,7 +264,7 @@ class List {
       if (row === undefined) {
         // The menu offers what the list's token allows. A link to this document may allow less.
         if (token !== null) useToken(info.id, token, [])
-        row = new Row(info, this.role, this.refresh)
+        row = new Row(info, this.role !== 'read', this.refresh)
         this.known.set(info.id, row)
       }
       row.show(info, now)
@@ -220,19 +288,20 @@ class List {
 
   private filter(): void {
     const wanted = plain(this.wanted)
-    const answer = [this.recent, this.found].find(listing => listing?.search === this.wanted)
+    const answer = [this.recent, this.found].find(listing => listing?.query === this.query)
     const answered = new Set(answer?.documents.map(({ id }) => id))
     this.older.hidden = answer?.isWhole ?? true
     let found = 0
     for (const row of this.known.values()) {
-      const isFound = answered.has(row.info.id) || plain(row.info.title).includes(wanted)
+      const isFound = answered.has(row.info.id) || (this.view === '' && plain(row.info.title).includes(wanted))
       row.element.hidden = !isFound
       found += Number(isFound)
     }
     this.note.hidden = found > 0
     this.rows.hidden = found === 0
     if (found > 0) return
-    if (this.known.size > 0) return say(this.note, answer === undefined ? messages.searching : messages.nothingFound(this.wanted))
+    const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.wanted)
+    if (this.known.size > 0) return say(this.note, answer === undefined ? messages.searching : nothing)
     if (this.note.querySelector('h2') !== null) return
     fill(this.note, icon('text'), h('h2', {}, messages.noDocuments), this.role !== 'read' && h('p', {}, messages.noDocumentsHint))
   }
@@ -257,11 +326,15 @@ class List {
       return
     }
     this.isRefused = true
+    this.rows.hidden = this.views.hidden = this.making.hidden = this.older.hidden = true
+    this.note.hidden = false
+    fill(this.account)
     const invited = (await Promise.all(invitedTo().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
     fill(
       this.note,
       h('h2', {}, messages.noList),
       h('p', {}, invited.length > 0 ? messages.invited : messages.askForLink),
+      signInOffer(),
       h('ul', { class: 'invited' }, ...invited),
     )
   }

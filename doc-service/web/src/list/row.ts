@@ -1,12 +1,11 @@
 // One document in the list.
 
-import { pagePath } from '../address'
-import type { DocumentInfo } from '../api'
-import { askToDelete, changes, downloads, rename } from '../document/actions'
+import { documentPath, pagePath } from '../address'
+import { type Listed, request } from '../api'
+import { askToDelete, changes, copying, downloads, rename } from '../document/actions'
 import { messages } from '../messages'
-import type { Role } from '../session'
-import { askForText } from '../ui/dialog'
-import { h, say } from '../ui/dom'
+import { askForText, openDialog } from '../ui/dialog'
+import { h, say, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
 import { ago, exactly } from '../ui/when'
@@ -15,6 +14,8 @@ import { ago, exactly } from '../ui/when'
 export class Row {
   readonly element: HTMLElement
   private readonly title = h('span', { class: 'name' })
+  private readonly facts = h('span', { class: 'facts' })
+  private readonly star = h('button', { type: 'button', class: 'plain star', onclick: () => this.toggleStar() }, icon('star'))
   // The exact time is a hint for the mouse. `Intl` writes it, whose first use takes a tenth of a second.
   private readonly time = h('time', {
     onpointerenter: () => {
@@ -22,10 +23,10 @@ export class Row {
     },
   })
 
-  /** `changed` is called when the document was renamed or deleted here. */
+  /** `changed` is called when the document was changed here. */
   constructor(
-    public info: DocumentInfo,
-    private readonly role: Role,
+    public info: Listed,
+    private readonly mayCreate: boolean,
     private readonly changed: () => Promise<void>,
   ) {
     const kind = info.kind === 'sheet' ? messages.sheet : messages.text
@@ -33,28 +34,49 @@ export class Row {
       'a',
       { href: pagePath(info.id) },
       icon(info.kind),
-      this.title,
-      h('span', { class: 'unseen' }, `, ${kind}, `),
+      h('span', { class: 'about' }, this.title, h('span', { class: 'unseen' }, `, ${kind}, `), this.facts),
       this.time,
     )
     this.element = h(
       'li',
       { class: `row is-${info.kind}` },
       link,
+      this.star,
       menuButton(messages.moreAbout(info.title), () => this.items()),
     )
   }
 
   /** Shows the document as it is now. */
-  show(info: DocumentInfo, now: number): void {
+  show(info: Listed, now: number): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info
     say(this.title, info.title)
+    const by = info.changed_by && messages.finding.changedBy(info.changed_by)
+    say(this.facts, info.damaged ? messages.finding.damaged : (info.excerpt ?? [info.folder, by].filter(Boolean).join(' · ')))
+    setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
+    setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
     say(this.time, ago(info.modified, now))
     if (this.time.dateTime === '' || Date.parse(this.time.dateTime) !== info.modified) {
       this.time.dateTime = new Date(info.modified).toISOString()
     }
+  }
+
+  private toggleStar(): void {
+    void request(this.info.starred ? 'DELETE' : 'PUT', `/stars/${encodeURIComponent(this.info.id)}`).then(
+      this.changed,
+      (error: Error) => openDialog(messages.finding.star(this.info.title), [h('p', {}, error.message)]),
+    )
+  }
+
+  private askToMove(): void {
+    const { move, folder, folderHint } = messages.finding
+    const name = h('input', { type: 'text', value: this.info.folder, list: 'folders', autocomplete: 'off', autofocus: true })
+    const run = async (): Promise<void> => {
+      await request('PATCH', documentPath(this.info.id), { body: { folder: name.value.trim() } })
+      await this.changed()
+    }
+    openDialog(move, [h('label', { class: 'field' }, folder, name), h('p', { class: 'hint' }, folderHint)], { label: move, run })
   }
 
   private items(): MenuItem[] {
@@ -66,7 +88,9 @@ export class Row {
     const askToRename = (): void => askForText(messages.renameTitle, messages.title, info.title, messages.rename, done)
     return [
       ...downloads(info),
-      ...changes(this.role, askToRename, () =>
+      ...(this.mayCreate ? [copying(info)] : []),
+      ...(info.role === 'read' ? [] : [{ label: messages.finding.move, icon: 'folder', run: () => this.askToMove() } as const]),
+      ...changes(info.role, askToRename, () =>
         askToDelete(info, () => {
           void changed()
         }),

@@ -2,6 +2,7 @@
 
 import { en as formatting } from './formatting'
 import { grouped, listed } from './plain'
+import { en as team } from './team'
 
 const counted = (count: number, one: string, many: string): string => `${grouped(count, ',')} ${count === 1 ? one : many}`
 
@@ -9,6 +10,8 @@ const counted = (count: number, one: string, many: string): string => `${grouped
 export type Unit = 'minute' | 'hour' | 'day' | 'week'
 
 export const en = {
+  ...team,
+
   // The list
   documents: 'Documents',
   search: 'Search documents',
@@ -21,7 +24,7 @@ export const en = {
   noDocuments: 'No documents yet',
   noDocumentsHint: 'Begin with a text or a sheet. Everybody who opens its address can write along.',
   searching: 'Searching…',
-  nothingFound: (wanted: string) => `No document is called “${wanted}”.`,
+  nothingFound: (wanted: string) => `No document has “${wanted}”.`,
   showOlder: 'Show older documents',
   noList: 'You have no access to the list of documents',
   invited: 'You were invited to these documents:',
@@ -46,7 +49,7 @@ export const en = {
   notRenamed: 'The title was not changed',
   delete: 'Delete',
   deleteQuestion: (title: string) => `Delete “${title}”?`,
-  deleteHint: 'It is deleted for everybody, and cannot be brought back.',
+  deleteHint: 'It is deleted for everybody, and its links end. It stays in the trash for 30 days.',
   download: 'Download',
   downloadAs: (format: string) => `Download as ${format}`,
   print: 'Print',
@@ -61,7 +64,7 @@ export const en = {
   onlyYou: 'Nobody else is here. Share the document, and others can write along.',
   yourName: 'Your name',
   useName: 'Use this name',
-  nameIsFixed: 'Your link gives you this name.',
+  nameIsFixed: 'Your link or your account gives you this name.',
   someone: 'Someone',
   guest: (number: number) => `Guest ${number}`,
   whoIsHere: (names: string[]) =>
@@ -91,8 +94,8 @@ export const en = {
   // What went wrong
   unreachable: 'The server cannot be reached.',
   clusterAway: 'The server cannot reach its data now.',
-  noToken: 'Your link has ended, or you need one. Ask for a new link.',
-  notAllowed: 'Your link does not allow this.',
+  noToken: 'Your link or session has ended, or you need one. Ask for a new link.',
+  notAllowed: 'You have no right to do this.',
   noDocument: 'This document does not exist.',
   deletedByOthers: 'This document was deleted.',
   readOnlyNow: 'You may only read this document now.',
@@ -104,7 +107,7 @@ export const en = {
   shareTitle: (title: string) => `Share “${title}”`,
   address: 'Address',
   openToAll: 'Everybody who reaches this server can open this address and write along.',
-  onlyAdminsShare: 'This address works for people who have access already. Only an administrator can make links for others.',
+  onlyAdminsShare: 'This address works for people who have access already. Only its owner can make links for others.',
   anybody: 'Anybody',
   whoHasLink: 'Whoever has the link',
   roles: { read: 'can read', write: 'can write', admin: 'can write, share and delete' },

@@ -3,6 +3,7 @@
 import type { Messages } from './en'
 import { es as formatting } from './formatting'
 import { grouped, listed } from './plain'
+import { es as team } from './team'
 
 const counted = (count: number, one: string, many: string): string =>
   `${count < 10_000 ? count : grouped(count, '.')} ${count === 1 ? one : many}`
@@ -15,6 +16,8 @@ const UNITS = {
 } as const
 
 export const es: Messages = {
+  ...team,
+
   documents: 'Documentos',
   search: 'Buscar documentos',
   newText: 'Texto nuevo',
@@ -26,7 +29,7 @@ export const es: Messages = {
   noDocuments: 'Todavía no hay documentos',
   noDocumentsHint: 'Empieza con un texto o una hoja. Quien abra su dirección puede escribir contigo.',
   searching: 'Buscando…',
-  nothingFound: wanted => `Ningún documento se llama «${wanted}».`,
+  nothingFound: wanted => `Ningún documento contiene «${wanted}».`,
   showOlder: 'Mostrar documentos más antiguos',
   noList: 'No tienes acceso a la lista de documentos',
   invited: 'Te han invitado a estos documentos:',
@@ -51,7 +54,7 @@ export const es: Messages = {
   notRenamed: 'No se ha cambiado el título',
   delete: 'Eliminar',
   deleteQuestion: title => `¿Eliminar «${title}»?`,
-  deleteHint: 'Se elimina para todos y no se puede recuperar.',
+  deleteHint: 'Se elimina para todos y sus enlaces caducan. Queda 30 días en la papelera.',
   download: 'Descargar',
   downloadAs: format => `Descargar como ${format}`,
   print: 'Imprimir',
@@ -96,7 +99,7 @@ export const es: Messages = {
   unreachable: 'No se puede conectar con el servidor.',
   clusterAway: 'El servidor no puede acceder a sus datos ahora.',
   noToken: 'Tu enlace ha caducado o necesitas uno. Pide un enlace nuevo.',
-  notAllowed: 'Tu enlace no permite hacer esto.',
+  notAllowed: 'No tienes permiso para hacer esto.',
   noDocument: 'Este documento no existe.',
   deletedByOthers: 'Este documento se ha eliminado.',
   readOnlyNow: 'Ahora solo puedes leer este documento.',

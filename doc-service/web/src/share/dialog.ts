@@ -9,7 +9,9 @@ import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
+import { Attempts, entry } from '../ui/panel'
 import { onDay } from '../ui/when'
+import { peopleList } from './people'
 
 /** A link that somebody made. */
 interface SharedLink {
@@ -26,7 +28,9 @@ interface SharedLink {
 export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = messages.shareTitle(info.title)
   if (access.links) {
-    openDialog(title, [new Links(info).element])
+    const attempts = new Attempts()
+    const people = access.team === true && peopleList(info.id, access.member, attempts)
+    openDialog(title, [people, attempts.error, new Links(info).element])
     return
   }
   const hint = tokenFor(info.id) === null ? messages.openToAll : messages.onlyAdminsShare
@@ -38,8 +42,8 @@ class Links {
   readonly element: HTMLElement
   private readonly path: string
   private readonly made = h('div', { role: 'status' })
-  private readonly list = h('ul', { class: 'links', 'aria-label': messages.links })
-  private readonly error = h('p', { class: 'error', role: 'alert', hidden: true })
+  private readonly list = h('ul', { class: 'entries links', 'aria-label': messages.links })
+  private readonly attempts = new Attempts()
   private readonly role = h(
     'select',
     {},
@@ -68,23 +72,15 @@ class Links {
       ),
       h(
         'button',
-        { type: 'button', class: 'primary', onclick: () => this.attempt(() => this.make()) },
+        { type: 'button', class: 'primary', onclick: () => this.attempts.run(() => this.make()) },
         icon('link'),
         messages.makeLink,
       ),
       this.made,
-      this.error,
+      this.attempts.error,
       this.list,
     )
-    this.attempt(() => this.read())
-  }
-
-  private attempt(action: () => Promise<void>): void {
-    this.error.hidden = true
-    void action().catch((failure: Error) => {
-      this.error.textContent = failure.message
-      this.error.hidden = false
-    })
+    void this.attempts.run(() => this.read())
   }
 
   private async make(): Promise<void> {
@@ -110,16 +106,10 @@ class Links {
       await this.read()
     }
     const end = link.expires === null ? messages.ends[''] : messages.until(onDay(link.expires * 1_000))
-    return h(
-      'li',
-      {},
-      h('span', { class: 'who' }, name),
-      h('span', { class: 'quiet' }, `${messages.roles[link.role]} · ${end}`),
-      h(
-        'button',
-        { type: 'button', 'aria-label': messages.revokeLinkOf(name), onclick: () => this.attempt(revoke) },
-        messages.revoke,
-      ),
+    return entry(
+      name,
+      `${messages.roles[link.role]} · ${end}`,
+      this.attempts.button(messages.revoke, revoke, messages.revokeLinkOf(name)),
     )
   }
 }

@@ -99,9 +99,7 @@ export class SheetConnection {
 
   private connect(): void {
     this.timer = undefined
-    const token = this.session.token
-    const query = token === null ? '' : `&token=${encodeURIComponent(token)}`
-    const socket = new Socket(socketAddress(`/sheets/${inPath(this.document)}?pulse=1&page=${this.page}${query}`))
+    const socket = new Socket(socketAddress(`/sheets/${inPath(this.document)}?pulse=1&page=${this.page}`), this.session.protocols)
     this.socket = socket
     socket.onopen = () => {
       this.on.connected()

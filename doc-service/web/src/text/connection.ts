@@ -57,10 +57,9 @@ export class TextConnection {
     private readonly session: Session,
   ) {
     this.journal = new Journal(document, () => session.report({ kept: false }))
-    const params: Record<string, string> = { saved: '1', pulse: '1' }
-    if (session.token !== null) params.token = session.token
     const provider = new WebsocketProvider(socketAddress('/ws'), inPath(document), this.doc, {
-      params,
+      params: { saved: '1', pulse: '1' },
+      protocols: session.protocols,
       connect: false,
       disableBc: true,
       WebSocketPolyfill: Socket as unknown as typeof WebSocket,

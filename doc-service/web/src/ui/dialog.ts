@@ -15,13 +15,14 @@ interface Action {
 
 /** Opens a dialog. Without an action, it has only a button to close it. Returns the dialog. */
 export function openDialog(title: string, content: Child[], action?: Action): HTMLDialogElement {
-  const heading = h('h2', { id: 'dialog-title' }, title)
+  const id = `dialog-title-${document.querySelectorAll('dialog').length}`
+  const heading = h('h2', { id }, title)
   const error = h('p', { class: 'error', role: 'alert', hidden: true })
   const close = (): void => dialog.close()
   const isDangerous = action?.isDangerous === true
   const main = action && h('button', { class: isDangerous ? 'danger' : 'primary' }, action.label)
   const run = async (): Promise<void> => {
-    if (action === undefined || main === undefined) return close()
+    if (action === undefined || main === undefined) return
     main.disabled = true
     error.hidden = true
     try {
@@ -52,7 +53,7 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
     error,
     main && h('footer', {}, h('button', { type: 'button', onclick: close, autofocus: isDangerous }, messages.cancel), main),
   )
-  const dialog = h('dialog', { 'aria-labelledby': 'dialog-title', onclose: () => dialog.remove() }, form)
+  const dialog = h('dialog', { 'aria-labelledby': id, onclose: () => dialog.remove() }, form)
   // A click beside the dialog closes it.
   dialog.addEventListener('pointerdown', event => {
     if (event.target === dialog) close()

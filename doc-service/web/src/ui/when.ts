@@ -20,6 +20,9 @@ export function ago(ms: number, now: number): string {
 /** Returns a time with its day and minute. */
 export const exactly = (ms: number): string => new Date(ms).toLocaleString(locale, { dateStyle: 'full', timeStyle: 'short' })
 
+/** Returns a short time with its day, such as `5 Nov 2026, 14:05`. */
+export const atMinute = (ms: number): string => `${onDay(ms)}, ${new Date(ms).toTimeString().slice(0, 5)}`
+
 /** Returns a day, such as `5 Nov 2026`. */
 export function onDay(ms: number): string {
   const date = new Date(ms)

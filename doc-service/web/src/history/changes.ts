@@ -1,0 +1,61 @@
+// Draws the changes that the service has found, in the colours of their authors.
+
+import type { Author } from '../api'
+import { messages } from '../messages'
+import { type Child, h } from '../ui/dom'
+
+/** A piece of a text, or the content of a cell. `author` is a place in `Changes.authors`. */
+interface Run {
+  text: string
+  change: 'kept' | 'added' | 'removed'
+  author?: number
+}
+
+interface Sheet {
+  name: string
+  columns: string[]
+  rows: { name: string; cells: Run[][] }[]
+  omitted: number
+}
+
+/** The answer of `GET …/changes`. */
+export interface Changes {
+  authors: { author: Author; color: string }[]
+  runs: Run[]
+  sheets: Sheet[]
+}
+
+/** Returns the name under which an author is shown. */
+export const nameOf = ({ name, link }: Author): string =>
+  name === undefined ? (link === undefined ? messages.someone : messages.history.aLink) : name
+
+/** Returns the text, or the tables of the sheets. */
+export function drawChanges({ authors, runs, sheets }: Changes): Child[] {
+  const draw = ({ text, change, author }: Run): Child => {
+    const by = author === undefined ? undefined : authors[author]
+    if (change === 'kept' && by === undefined) return text
+    const element = h(
+      ({ kept: 'mark', added: 'ins', removed: 'del' } as const)[change],
+      { title: nameOf(by?.author ?? {}) },
+      text,
+    )
+    element.style.setProperty('--person', by?.color ?? 'gray')
+    return element
+  }
+  const table = ({ name, columns, rows, omitted }: Sheet): HTMLElement =>
+    h(
+      'table',
+      {},
+      h('caption', {}, name, omitted > 0 && h('span', { class: 'quiet' }, ` · ${messages.history.omitted(omitted)}`)),
+      rows.length > 0 && h('tr', {}, h('td'), ...columns.map(letters => h('th', { scope: 'col' }, letters || '–'))),
+      ...rows.map(row =>
+        h('tr', {}, h('th', { scope: 'row' }, row.name || '–'), ...row.cells.map(cell => h('td', {}, ...cell.map(draw)))),
+      ),
+    )
+  if (sheets.length > 0) return sheets.map(table)
+  if (runs.length === 0) return [h('p', { class: 'quiet' }, messages.history.empty)]
+  // There may be more runs than a function takes arguments.
+  const text = h('pre')
+  for (const run of runs) text.append(draw(run) as Node | string)
+  return [text]
+}

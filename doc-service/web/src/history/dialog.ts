@@ -1,0 +1,178 @@
+// The versions of a document: look at them, name one, restore one, and take back the edits of one author.
+
+import { documentPath } from '../address'
+import { type Author, type DocumentInfo, request, WAIT_MS } from '../api'
+import { messages } from '../messages'
+import { askForText, openDialog } from '../ui/dialog'
+import { fill, h, setAttribute } from '../ui/dom'
+import { Attempts } from '../ui/panel'
+import { atMinute } from '../ui/when'
+import { type Changes, drawChanges, nameOf } from './changes'
+
+const words = messages.history
+
+interface Version {
+  id: string
+  /** Unix milliseconds. */
+  time: number
+  reason: keyof typeof words.reasons
+  name?: string
+  authors: Author[]
+}
+
+/** The id of the content as it is now. */
+const CURRENT = 'current'
+
+/** Opens the dialog. */
+export function openHistory(info: DocumentInfo): void {
+  new History(info).open()
+}
+
+class History {
+  private readonly attempts = new Attempts()
+  private readonly list = h('ul', { class: 'versions', 'aria-label': words.versions })
+  private readonly view = h('div', { class: 'changes', tabindex: 0, role: 'region', 'aria-label': words.content })
+  private readonly legend = h('div', { class: 'legend' })
+  private readonly done = h('div', { class: 'banner', role: 'status', hidden: true })
+  private readonly restore = this.attempts.button(words.restore, () => this.goBack(`versions/${this.chosen}/restore`))
+  private versions: Version[] = []
+  private hasOlder = false
+  private chosen = CURRENT
+  private mode: keyof typeof words.modes = 'changes'
+  /** Number of the last request for changes. The answer to an earlier one is dropped. */
+  private asked = 0
+
+  constructor(private readonly info: DocumentInfo) {}
+
+  open(): void {
+    const modes = Object.entries(words.modes) as [History['mode'], string][]
+    const mode = this.attempts.choice(messages.view, modes, this.mode, async wanted => {
+      this.mode = wanted
+      await this.show(this.chosen)
+    })
+    const name = async (name: string): Promise<void> => {
+      await this.request('POST', 'versions', { name })
+      await this.attempts.run(() => this.read())
+    }
+    const naming = this.attempts.button(words.nameCurrent, () => askForText(words.nameCurrent, words.name, '', words.save, name))
+    this.restore.className = 'primary'
+    this.restore.disabled = true
+    openDialog(words.titleOf(this.info.title), [
+      h('div', { class: 'choices' }, mode, naming, this.restore),
+      this.done,
+      this.attempts.error,
+      h('div', { class: 'history' }, this.list, h('div', {}, this.legend, this.view)),
+    ]).className = 'wide'
+    void this.attempts.run(() => this.read())
+  }
+
+  private async request<T>(method: string, part: string, body?: unknown): Promise<T> {
+    const { id } = this.info
+    return await request<T>(method, `${documentPath(id)}/${part}`, { body, document: id, wait: WAIT_MS.work })
+  }
+
+  /** Reads the newest versions, and shows the last change. */
+  private async read(): Promise<void> {
+    this.versions = []
+    await this.readOlder()
+    await this.show(CURRENT)
+    const isSame = this.chosen === CURRENT && this.mode === 'changes' && this.view.querySelector('ins, del') === null
+    if (isSame && this.versions[0] !== undefined) await this.show(this.versions[0].id)
+  }
+
+  private async readOlder(): Promise<void> {
+    const last = this.versions.at(-1)
+    const query = last === undefined ? '' : `?before=${last.id}`
+    const { versions, more } = await this.request<{ versions: Version[]; more: boolean }>('GET', `versions${query}`)
+    if (last !== this.versions.at(-1)) return
+    this.versions.push(...versions)
+    this.hasOlder = more
+    const row = (id: string, title: string, ...facts: string[]): HTMLElement =>
+      h(
+        'li',
+        {},
+        h(
+          'button',
+          {
+            type: 'button',
+            value: id,
+            'aria-current': id === this.chosen && 'true',
+            onclick: () => this.attempts.run(() => this.show(id)),
+          },
+          h('b', {}, title),
+          ...facts.filter(Boolean).map(fact => h('span', { class: 'quiet' }, fact)),
+        ),
+      )
+    fill(
+      this.list,
+      row(CURRENT, words.current),
+      ...this.versions.map(({ id, time, name, reason, authors }) =>
+        row(
+          id,
+          name ?? atMinute(time),
+          name === undefined ? words.reasons[reason] : atMinute(time),
+          authors.map(nameOf).join(', '),
+        ),
+      ),
+      more &&
+        h(
+          'li',
+          {},
+          this.attempts.button(words.older, () => this.readOlder()),
+        ),
+    )
+  }
+
+  private async show(id: string): Promise<void> {
+    const asked = ++this.asked
+    this.chosen = id
+    this.restore.disabled = true
+    for (const button of this.list.querySelectorAll('button')) setAttribute(button, 'aria-current', button.value === id && 'true')
+    fill(this.legend)
+    fill(this.view, h('p', { class: 'quiet' }, messages.opening))
+    if (this.hasOlder && id === this.versions.at(-1)?.id) await this.readOlder()
+    const before = this.mode === 'changes' ? this.versions[this.versions.findIndex(version => version.id === id) + 1] : undefined
+    const changes = await this.request<Changes>(
+      'GET',
+      `versions/${id}/changes${before === undefined ? '' : `?since=${before.id}`}`,
+    )
+    if (asked !== this.asked) return
+    this.restore.disabled = id === CURRENT
+    fill(this.view, ...drawChanges(changes))
+    this.view.querySelector('ins, del')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+    const since = before?.time ?? new Date().setHours(0, 0, 0, 0)
+    fill(this.legend, ...changes.authors.map(({ author, color }) => this.authorButton(author, color, since)))
+  }
+
+  private authorButton(author: Author, color: string, since: number): HTMLElement {
+    const question = words.takeBackOf(nameOf(author))
+    const ask = (): void => {
+      const local = new Date(since - new Date(since).getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
+      const time = h('input', { type: 'datetime-local', step: 1, value: local, required: true })
+      const run = (): Promise<void> => this.goBack('revert', { author, since: new Date(time.value).getTime() })
+      openDialog(question, [h('label', { class: 'field' }, words.since, time), h('p', { class: 'hint' }, words.takeBackHint)], {
+        label: words.takeBack,
+        run,
+      })
+    }
+    const button = this.attempts.button(nameOf(author), ask)
+    button.disabled = Object.keys(author).length === 0
+    if (!button.disabled) button.append(h('span', { class: 'quiet' }, ` · ${words.takeBack}…`))
+    button.style.setProperty('--person', color)
+    return button
+  }
+
+  /** Restores or takes back, and offers to undo that. */
+  private async goBack(part: string, body?: unknown): Promise<void> {
+    const { undo } = await this.request<{ undo?: string }>('POST', part, body)
+    this.done.hidden = false
+    if (undo === undefined) fill(this.done, words.nothingChanged)
+    else
+      fill(
+        this.done,
+        words.restored,
+        this.attempts.button(messages.undo, () => this.goBack(`versions/${undo}/restore`)),
+      )
+    await this.attempts.run(() => this.read())
+  }
+}

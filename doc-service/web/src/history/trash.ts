@@ -1,0 +1,53 @@
+// Deleted documents: restore them, or delete them for ever.
+
+import { type Author, request, WAIT_MS } from '../api'
+import { messages } from '../messages'
+import { openDialog } from '../ui/dialog'
+import { fill, h } from '../ui/dom'
+import { Attempts, entry } from '../ui/panel'
+import { atMinute } from '../ui/when'
+import { nameOf } from './changes'
+
+const words = messages.trash
+
+interface Trashed {
+  id: string
+  title: string
+  /** Unix milliseconds. */
+  deleted: number
+  by: Author
+}
+
+/** Opens the dialog. `restored` is called when a document is back. */
+export function openTrash(restored: () => Promise<void>): void {
+  const attempts = new Attempts()
+  const list = h('ul', { class: 'entries', 'aria-label': words.title })
+  const read = async (): Promise<void> => {
+    const { documents } = await request<{ documents: Trashed[] }>('GET', '/trash', { wait: WAIT_MS.work })
+    fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, words.empty))
+  }
+  const row = ({ id, title, deleted, by }: Trashed, at: number, all: Trashed[]): HTMLElement => {
+    const path = `/trash/${encodeURIComponent(id)}`
+    const restore = async (): Promise<void> => {
+      await request('POST', `${path}/restore`, { wait: WAIT_MS.work })
+      await Promise.all([read(), restored()])
+    }
+    const run = async (): Promise<void> => {
+      await request('DELETE', path, { wait: WAIT_MS.work })
+      await attempts.run(read)
+    }
+    const ask = (): void => {
+      openDialog(words.question(title), [h('p', {}, words.foreverHint)], { label: words.forever, isDangerous: true, run })
+    }
+    // A request names only the id, and means the last document that had it.
+    const isLast = all.findIndex(other => other.id === id) === at
+    return entry(
+      title,
+      `${atMinute(deleted)} · ${nameOf(by)}`,
+      isLast && attempts.button(words.restore, restore, `${words.restore}: ${title}`),
+      isLast && attempts.button(words.forever, ask, `${words.forever}: ${title}`),
+    )
+  }
+  openDialog(words.title, [h('p', { class: 'hint' }, words.hint), attempts.error, list]).className = 'medium'
+  void attempts.run(read)
+}

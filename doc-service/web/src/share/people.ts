@@ -1,0 +1,71 @@
+// The members who have access to a document.
+
+import { documentPath } from '../address'
+import { type DocumentInfo, request, type Sharing } from '../api'
+import { messages } from '../messages'
+import type { Role } from '../session'
+import { readMembers } from '../team/members'
+import { fill, h } from '../ui/dom'
+import { type Attempts, entry } from '../ui/panel'
+
+const words = messages.team
+
+type Right = Role | 'none' | 'owner'
+
+const RIGHTS: [Right, string][] = [
+  ['none', words.noAccess],
+  ...(Object.entries(messages.roles) as [Role, string][]),
+  ['owner', words.owns],
+]
+
+/** Returns the list. `self` becomes the owner of a document that has none. */
+export function peopleList(document: string, self: string | undefined, attempts: Attempts): HTMLElement {
+  const list = h('ul', { class: 'entries', 'aria-label': words.members })
+  // Somebody else may have changed it while the dialog was open.
+  const current = async (): Promise<Sharing | undefined> => {
+    const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
+    return sharing ?? (self === undefined ? undefined : { owner: self, workspace: 'write', people: {} })
+  }
+  const give =
+    (member: string | null) =>
+    async (right: Right): Promise<void> => {
+      const body = await current()
+      if (body === undefined) return
+      if (member === null) body.workspace = right === 'none' ? null : (right as Role)
+      else if (right === 'none') delete body.people[member]
+      else if (right !== 'owner') body.people[member] = right
+      else {
+        body.people[body.owner] = 'admin'
+        body.owner = member
+      }
+      await request('PUT', `/sharing/${encodeURIComponent(document)}`, { body, document })
+      await read()
+    }
+  const read = async (): Promise<void> => {
+    const [sharing, members] = await Promise.all([current(), readMembers()])
+    if (sharing === undefined) return
+    const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
+    const [named, rest] = [others.filter(({ id }) => id in sharing.people), others.filter(({ id }) => !(id in sharing.people))]
+    const choices: [string, string][] = [['', words.addPerson], ...rest.map(({ id, name }): [string, string] => [id, name])]
+    const row = (name: string, rights: typeof RIGHTS, right: Right, id: string | null): HTMLElement =>
+      entry(name, null, attempts.choice(name, rights, right, give(id)))
+    fill(
+      list,
+      entry(
+        members.find(({ id }) => id === sharing.owner)?.name ?? messages.someone,
+        null,
+        h('span', { class: 'quiet' }, words.owns),
+      ),
+      ...named.map(({ id, name }) => row(name, RIGHTS, sharing.people[id]!, id)),
+      row(words.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
+      rest.length > 0 &&
+        h(
+          'li',
+          {},
+          attempts.choice(words.addPerson, choices, '', id => give(id)('write')),
+        ),
+    )
+  }
+  void attempts.run(read)
+  return list
+}

@@ -1,0 +1,110 @@
+// The members of the team, and the audit log. Both dialogs are for administrators.
+
+import { type Author, request } from '../api'
+import { nameOf } from '../history/changes'
+import { messages } from '../messages'
+import type { Role } from '../session'
+import { openDialog } from '../ui/dialog'
+import { fill, h } from '../ui/dom'
+import { Attempts, entry } from '../ui/panel'
+import { atMinute } from '../ui/when'
+import { invitationFor, showPass } from './account'
+
+const words = messages.team
+
+/** A person or a program of the team. */
+export interface Member {
+  id: string
+  name: string
+  email?: string
+  role: Role
+  state: keyof typeof words.states
+}
+
+interface AuditEntry {
+  id: string
+  /** Unix milliseconds. */
+  time: number
+  action: keyof typeof words.actions
+  by: Author
+  from: string
+  document?: string
+  detail: string
+}
+
+const ROLES = Object.entries(words.roles) as [Role, string][]
+
+/** Reads all members, also the removed ones. */
+export const readMembers = async (): Promise<Member[]> => (await request<{ members: Member[] }>('GET', '/members')).members
+
+/** Opens the list of members. `self` is the id of the person at this page. */
+export function openMembers(self?: string): void {
+  const attempts = new Attempts()
+  const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
+  const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
+  const row = ({ id, name, email, role, state }: Member): HTMLElement => {
+    const path = `/members/${id}`
+    const facts = [email, words.states[state]].filter(Boolean).join(' · ')
+    if (id === self) return entry(name, facts, h('span', { class: 'quiet' }, words.roles[role]))
+    const run = async (): Promise<void> => {
+      await request('DELETE', path)
+      await attempts.run(read)
+    }
+    const ask = (): void => {
+      openDialog(words.removeQuestion(name), [h('p', {}, words.removeHint)], { label: words.remove, isDangerous: true, run })
+    }
+    const invite = async (): Promise<void> => {
+      fill(made, h('b', {}, name), ...(await invitationFor(id)))
+      made.scrollIntoView({ block: 'nearest' })
+    }
+    return entry(
+      name,
+      facts,
+      state !== 'program' && attempts.button(words.inviteAgain, invite, `${words.inviteAgain}: ${name}`),
+      attempts.choice(`${words.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
+      attempts.button(words.remove, ask, `${words.remove}: ${name}`),
+    )
+  }
+  const field = (): HTMLInputElement => h('input', { type: 'text', maxlength: 64, autocomplete: 'off' })
+  const [name, email] = [field(), field()]
+  const role = h('select', {}, ...ROLES.map(([value, label]) => h('option', { value }, label)))
+  const add = (program: boolean) => async (): Promise<void> => {
+    const body = { name: name.value.trim(), email: email.value.trim() || null, role: role.value, program }
+    fill(made, h('b', {}, body.name), ...showPass(await request('POST', '/members', { body })))
+    name.value = email.value = ''
+    await read()
+  }
+  const invite = attempts.button(words.invite, add(false))
+  invite.className = 'primary'
+  const labelled = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
+  openDialog(words.members, [
+    h('div', { class: 'inviting' }, labelled(words.name, name), labelled(words.email, email), labelled(words.role, role)),
+    h('div', { class: 'choices' }, invite, attempts.button(words.addProgram, add(true))),
+    made,
+    attempts.error,
+    list,
+  ]).className = 'medium'
+  name.focus()
+  void attempts.run(read)
+}
+
+/** Opens the audit log. */
+export function openAudit(): void {
+  const attempts = new Attempts()
+  const list = h('ul', { class: 'entries', 'aria-label': words.audit })
+  let query = ''
+  const read = async (): Promise<void> => {
+    const { entries, more } = await request<{ entries: AuditEntry[]; more: boolean }>('GET', `/audit${query}`)
+    for (const { id, time, action, by, from, document, detail } of entries) {
+      list.append(
+        entry(`${nameOf(by)} ${words.actions[action]}`, [atMinute(time), from, detail, document].filter(Boolean).join(' · ')),
+      )
+      query = `?before=${id}`
+    }
+    older.hidden = !more
+  }
+  const older = attempts.button(messages.history.older, read)
+  older.hidden = true
+  openDialog(words.audit, [list, attempts.error, older]).className = 'medium'
+  void attempts.run(read)
+}
