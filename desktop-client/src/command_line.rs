@@ -25,9 +25,10 @@ pub struct Flags {
     /// `https://docs.example/d/notes#TOKEN`
     document: Option<String>,
     /// `ws://HOST:PORT` of a document service, or `redis://[USER:PASSWORD@]HOST:PORT` of a cluster. `wss://`
-    /// and `rediss://` are encrypted. Behind a proxy, a path may follow: `wss://HOST/docs`
-    #[arg(long, env = "RUSTIDOCS_SERVER", value_name = "URL", default_value = DEFAULT_SERVER, hide_env_values = true)]
-    server: String,
+    /// and `rediss://` are encrypted. Behind a proxy, a path may follow: `wss://HOST/docs`. Default: the
+    /// server where you signed in last, or `ws://127.0.0.1:8080`
+    #[arg(long, env = "RUSTIDOCS_SERVER", value_name = "URL", hide_env_values = true)]
+    server: Option<String>,
     /// Your right on that service: what follows # in a link
     // It has no variable, because it would then go to the server of any link.
     #[arg(long, allow_hyphen_values = true)]
@@ -70,6 +71,8 @@ pub struct Options {
     pub person: Person,
     /// The document to open. If it is missing, it is created with this kind.
     pub document: Option<(DocumentId, Kind)>,
+    /// An invitation, which the window exchanges for a session.
+    pub invitation: Option<PageAddress>,
 }
 
 /// Values of the environment. Arguments replace them.
@@ -79,6 +82,19 @@ pub struct Defaults {
     pub login: Option<String>,
     /// File with the certificates of authorities (`SSL_CERT_FILE`).
     pub authorities: Option<PathBuf>,
+    /// The links with which the person has signed in, the last one first.
+    pub logins: Vec<PageAddress>,
+}
+
+impl Flags {
+    /// Returns these flags with a link in place of server, token and document.
+    pub fn with_link(&self, link: &PageAddress) -> Flags {
+        let tls_ca_cert = self
+            .tls_ca_cert
+            .clone()
+            .filter(|_| ["https", "wss"].iter().any(|it| link.server.starts_with(it)));
+        Flags { server: Some(link.link()), document: None, token: None, tls_ca_cert, ..self.clone() }
+    }
 }
 
 /// Checks the values of the command line.
@@ -87,12 +103,16 @@ pub struct Defaults {
 ///
 /// A value cannot be used. The text is one sentence for the terminal, and has no token.
 pub fn options(flags: Flags, defaults: Defaults) -> Result<Options, String> {
-    let Flags { mut document, mut server, mut token, tls_ca_cert: authorities, name, color, kind, task: _ } =
+    let Flags { mut document, server, mut token, tls_ca_cert: authorities, name, color, kind, task: _ } =
         flags;
     if let Some(color) = color.as_ref().filter(|color| !is_color(color)) {
         return Err(format!("a colour is #RRGGBB, not {color}"));
     }
-    let mut page_token = None;
+    let last = defaults.logins.first().map(|login| match document {
+        Some(_) => login.server.clone(),
+        None => login.link(),
+    });
+    let (mut server, mut page_token) = (server.or(last).unwrap_or_else(|| DEFAULT_SERVER.to_owned()), None);
     if let Some(page) = PageAddress::read(&server) {
         page_token = page.token;
         (server, document) = (page.server, document.or(page.document));
@@ -104,7 +124,22 @@ pub fn options(flags: Flags, defaults: Defaults) -> Result<Options, String> {
         page_token = page_token.filter(|_| server == page.server);
         (server, token, document) = (page.server, page.token.or(token), page.document);
     }
-    let token = token.or(page_token);
+    let page =
+        PageAddress { server: server.clone(), document: document.clone(), token: token.or(page_token) };
+    let invitation = Some(page.clone()).filter(|page| page.invitation().is_some());
+    let known = |document: &Option<String>| {
+        defaults
+            .logins
+            .iter()
+            .find(|login| login.has_server_of(&page) && login.document == *document)?
+            .token
+            .clone()
+    };
+    let token = page
+        .token
+        .clone()
+        .filter(|_| invitation.is_none())
+        .or_else(|| known(&document).or_else(|| known(&None)));
     let mut server: Server = server
         .parse()
         .map_err(|error| format!("{}: {error}", server.split('#').next().unwrap_or_default()))?;
@@ -122,7 +157,7 @@ pub fn options(flags: Flags, defaults: Defaults) -> Result<Options, String> {
         None => None,
     };
     let name = name.or(defaults.login).unwrap_or_default();
-    Ok(Options { server, person: Person::new(&name, color.as_deref()), document })
+    Ok(Options { server, person: Person::new(&name, color.as_deref()), document, invitation })
 }
 
 #[cfg(test)]
@@ -130,7 +165,11 @@ mod tests {
     use super::*;
 
     fn parsed(line: &str) -> Result<Options, String> {
-        let defaults = Defaults { login: Some("ana".into()), authorities: Some("/system.pem".into()) };
+        let defaults = Defaults {
+            login: Some("ana".into()),
+            authorities: Some("/system.pem".into()),
+            logins: Vec::new(),
+        };
         let flags = Flags::try_parse_from(["rustidocs"].into_iter().chain(line.split_whitespace()));
         options(flags.map_err(|bad| bad.to_string())?, defaults)
     }
@@ -186,6 +225,32 @@ mod tests {
             assert_eq!(authority(line), Some(PathBuf::from(file)), "{line}");
         }
         assert_eq!(authority("http://docs.example/d/notes#T"), None);
+    }
+
+    #[test]
+    fn a_remembered_token_goes_only_to_its_server() {
+        let logins = ["http://a/#A", "http://b/d/x#X"].map(|link| PageAddress::read(link).unwrap()).to_vec();
+        for (line, server, token) in [
+            ("", "ws://a", Some("A")),
+            ("notes", "ws://a", Some("A")),
+            ("http://a:80/d/notes", "ws://a", Some("A")),
+            ("http://a/d/notes#T", "ws://a", Some("T")),
+            ("https://a/d/notes", "wss://a", None),
+            ("http://b/d/x", "ws://b", Some("X")),
+            ("http://b/d/y", "ws://b", None),
+            ("http://c/#join=J", "ws://c", None),
+        ] {
+            let flags = Flags::parse_from(["rustidocs"].into_iter().chain(line.split_whitespace()));
+            let options = options(flags, Defaults { logins: logins.clone(), ..Defaults::default() }).unwrap();
+            let expected = token
+                .into_iter()
+                .try_fold(server.parse::<Server>().unwrap(), |it, token| it.with_token(token.into()));
+            assert_eq!(
+                (Ok(options.server), options.invitation.is_some()),
+                (expected, line.contains("join")),
+                "{line}"
+            );
+        }
     }
 
     #[test]

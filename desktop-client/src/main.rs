@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use desktop_client::command_line::{self, Defaults, Flags, Task};
+use desktop_client::session::logins::Logins;
 use desktop_client::{app, convert};
 use rustidocs_sheet::Locale;
 use tracing_subscriber::EnvFilter;
@@ -25,9 +26,12 @@ fn main() -> ExitCode {
         return if converted.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
     let authorities = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
-    let defaults =
-        Defaults { login: std::env::var("USER").ok(), authorities: authorities.map(PathBuf::from) };
-    let options = match command_line::options(flags, defaults) {
+    let defaults = Defaults {
+        login: std::env::var("USER").ok(),
+        authorities: authorities.map(PathBuf::from),
+        logins: Logins::new(&state_folder()).all(),
+    };
+    let options = match command_line::options(flags.clone(), defaults.clone()) {
         Ok(options) => options,
         Err(words) => {
             eprintln!("rustidocs: {words}\n\nFor more information, try '--help'.");
@@ -37,7 +41,7 @@ fn main() -> ExitCode {
     let filter = EnvFilter::try_from_env("RUSTIDOCS_LOG").unwrap_or_else(|_| EnvFilter::new("warn"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).init();
     let locale = Locale::from_environment(|name| std::env::var(name).ok());
-    match app::run(options, state_folder(), locale) {
+    match app::run(options, app::Start { flags, defaults, state: state_folder() }, locale) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("rustidocs: the window cannot be opened: {error}");

@@ -6,8 +6,8 @@ use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::Kind;
-use shared::names::DocumentId;
 
+use super::asking::{Ask, AskAbout};
 use super::{App, AppMsg};
 use crate::page::PageInput;
 
@@ -19,6 +19,7 @@ const KEYS: &[(&str, &[&str])] = &[
     ("win.new-sheet", &["<Control><Shift>n"]),
     ("win.open-file", &["<Control>o"]),
     ("win.rename-open", &["<Shift>F2"]),
+    ("win.history", &["<Control><Shift>h"]),
     ("win.search-documents", &["<Control>k"]),
     ("win.undo", &["<Control>z"]),
     ("win.redo", &["<Control><Shift>z", "<Control>y"]),
@@ -38,17 +39,25 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("new-sheet", || AppMsg::Create(Kind::Sheet)),
         does("open-file", || AppMsg::OpenFile),
         does("save-file", || AppMsg::SaveFile),
-        does("rename-open", || AppMsg::AskRename(None)),
-        does("delete-open", || AppMsg::AskDelete(None)),
-        does("share", || AppMsg::Share),
+        does("rename-open", || AppMsg::AskAbout(AskAbout::Rename, None)),
+        does("delete-open", || AppMsg::AskAbout(AskAbout::Delete, None)),
+        does("share", || AppMsg::AskAbout(AskAbout::Share, None)),
+        does("history", || AppMsg::AskAbout(AskAbout::History, None)),
+        does("trash", || AppMsg::Ask(Ask::Trash)),
+        does("members", || AppMsg::Ask(Ask::Members)),
+        does("audit", || AppMsg::Ask(Ask::Audit)),
+        does("account", || AppMsg::Ask(Ask::Account)),
         does("search-documents", || AppMsg::SearchDocuments),
         does("undo", || AppMsg::ToPage(PageInput::Undo)),
         does("redo", || AppMsg::ToPage(PageInput::Redo)),
         does("find", || AppMsg::ToPage(PageInput::Find)),
         does("shortcuts", || AppMsg::Shortcuts),
         does("about", || AppMsg::About),
-        about_one("rename", sender, |id| AppMsg::AskRename(Some(id))),
-        about_one("delete", sender, |id| AppMsg::AskDelete(Some(id))),
+        about_one("rename", sender, AskAbout::Rename),
+        about_one("star", sender, AskAbout::Star),
+        about_one("copy", sender, AskAbout::Copy),
+        about_one("move", sender, AskAbout::Move),
+        about_one("delete", sender, AskAbout::Delete),
         appearance(),
     ]);
     let app = relm4::main_application();
@@ -58,14 +67,14 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
 }
 
 /// Makes an action on one document. The target of the action is the id of the document.
-fn about_one(name: &str, sender: &ComponentSender<App>, message: fn(DocumentId) -> AppMsg) -> Entry {
+fn about_one(name: &str, sender: &ComponentSender<App>, ask: AskAbout) -> Entry {
     let sender = sender.input_sender().clone();
     Entry::builder(name)
         .parameter_type(Some(glib::VariantTy::STRING))
         .activate(move |_, _, target| {
             let id = target.and_then(|target| target.str()).and_then(|id| id.parse().ok());
             if let Some(id) = id {
-                sender.emit(message(id));
+                sender.emit(AppMsg::AskAbout(ask, Some(id)));
             }
         })
         .build()

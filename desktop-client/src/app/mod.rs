@@ -4,9 +4,8 @@
 //!
 //! - [`window`]: the widgets.
 //! - [`actions`]: actions of menus and keys. [`files`]: spreadsheet files.
+//! - [`asking`]: dialogs about documents and the team. [`account`]: the server, and signing in.
 //! - [`type_ahead`]: keys that wait for the page.
-
-use std::path::PathBuf;
 
 use adw::prelude::*;
 use bytes::Bytes;
@@ -19,35 +18,31 @@ use shared::names::DocumentId;
 
 use crate::command_line::Options;
 use crate::page::{PageInput, PageOutput};
-use crate::session::notice::NEEDS_CONNECTION;
 use crate::session::replica::{Broken, SheetReplica, TextReplica};
-use crate::session::status::{Connection, Status};
+use crate::session::status::Status;
+use crate::session::url::PageAddress;
 use crate::session::{
-    Batch, DirectoryError, DirectoryRequest, DocumentHandle, DocumentNews, LinkRequest, Person, Server,
-    Session, Settings, colors,
+    Batch, DirectoryError, DirectoryRequest, DocumentHandle, DocumentNews, Person, Server, Session, Settings,
+    Wanted, colors,
 };
 use crate::sheet::page::{SheetInit, SheetPage};
 use crate::text::{TextInit, TextPage};
 use crate::ui::dialogs;
-use crate::ui::share::{ShareDialog, Sharing};
 
+mod account;
 mod actions;
+mod asking;
 mod files;
 mod type_ahead;
 mod window;
 
+pub use account::Start;
+pub use asking::{Ask, AskAbout};
 use files::NewSheet;
 use window::Window;
 
 /// Id of the program on the session bus and for the desktop.
 pub const APP_ID: &str = "org.rustidocs.RustiDocs";
-
-/// Told to people who share a document of a service without tokens.
-const OPEN_TO_ALL: &str = "Everybody who reaches this server can open this address and write along.";
-
-/// Told to people who may not make links.
-const ONLY_ADMINS_SHARE: &str =
-    "This address works for people who have access already. Only an administrator can make links for others.";
 
 /// Opens the window and runs until it is closed. Sheets show and read numbers and dates in the way of
 /// `locale`.
@@ -55,38 +50,41 @@ const ONLY_ADMINS_SHARE: &str =
 /// # Errors
 ///
 /// There is no display, or the session's thread cannot start.
-pub fn run(options: Options, state: PathBuf, locale: Locale) -> std::io::Result<()> {
+pub fn run(options: Options, start: Start, locale: Locale) -> std::io::Result<()> {
     // Without this check relm4 would panic.
     gtk::init().map_err(|_| std::io::Error::other("there is no display"))?;
     let app = RelmApp::new(APP_ID).with_args(Vec::new());
     // Two windows can belong to two people or to two servers, so each is a process of its own.
     app.allow_multiple_instances(true);
-    let (sender, receiver) = relm4::channel();
-    let server = options.server;
-    let settings = Settings { server: server.clone(), person: options.person.clone(), state };
+    let (wake, wakes) = relm4::channel();
+    let settings = Settings {
+        server: options.server.clone(),
+        person: options.person.clone(),
+        state: start.state.clone(),
+    };
     // At most one message is on its way: the session calls again only after the window has taken its news.
-    let session = Session::start(settings, move || {
-        let _ = sender.send(());
-    })?;
-    let (person, document) = (options.person, options.document);
-    let init = Init { session, wakes: receiver, server, person, document, locale };
-    app.run::<App>(init);
+    let sender = wake.clone();
+    let session = Session::start(settings, move || sender.emit(()))?;
+    app.run::<App>(Init { session, wake, wakes, options, start, locale });
     Ok(())
 }
 
 /// Everything that the window needs to start.
 pub struct Init {
     session: Session,
+    wake: relm4::Sender<()>,
     wakes: relm4::Receiver<()>,
-    server: Server,
-    person: Person,
-    document: Option<(DocumentId, Kind)>,
+    options: Options,
+    start: Start,
     locale: Locale,
 }
 
 /// The window's state.
 pub struct App {
     session: Option<Session>,
+    /// A session calls this when it has news.
+    wake: relm4::Sender<()>,
+    start: Start,
     server: Server,
     person: Person,
     locale: Locale,
@@ -100,8 +98,6 @@ pub struct App {
     is_creating: bool,
     /// The edits of a file, until its new document is there.
     from_file: Option<Vec<Bytes>>,
-    /// The last dialog about links, and its document.
-    share: Option<(DocumentId, ShareDialog)>,
 }
 
 struct OpenDocument {
@@ -135,20 +131,18 @@ pub enum AppMsg {
     FromFile(NewSheet),
     /// Asks where to save the open sheet as a file.
     SaveFile,
-    /// Asks for a new title of this document, or of the open one.
-    AskRename(Option<DocumentId>),
-    /// Gives a document a new title.
-    Rename(DocumentId, String),
-    /// Asks for a confirmation before this document, or the open one, is deleted.
-    AskDelete(Option<DocumentId>),
-    /// Deletes a document.
-    Delete(DocumentId),
+    /// Opens a dialog.
+    Ask(Ask),
+    /// Does something with this document, or with the open one.
+    AskAbout(AskAbout, Option<DocumentId>),
+    /// Renames or deletes a document.
+    Request(DirectoryRequest),
+    /// Goes to the server of a link. If true, the link is remembered.
+    SignIn(PageAddress, bool),
+    /// Tells the person something.
+    Notice(String),
     /// Removes the data beside the text or the sheets of the open document.
     RemoveOtherRoots,
-    /// Opens the dialog that shares the open document.
-    Share,
-    /// A request about the links to a document.
-    Links(DocumentId, LinkRequest),
     /// A message for the open page.
     ToPage(PageInput),
     /// A message from the page with this opening id.
@@ -157,8 +151,8 @@ pub enum AppMsg {
     LostKey,
     /// Puts the keyboard focus into the search field of the sidebar.
     SearchDocuments,
-    /// The search field of the sidebar has this text now.
-    Search(String),
+    /// The sidebar has another search or view now.
+    Search(Wanted),
     /// Shows the keyboard shortcuts.
     Shortcuts,
     /// Shows name, version and licence of the program.
@@ -192,8 +186,10 @@ impl Component for App {
         });
         let mut app = App {
             session: Some(init.session),
-            server: init.server,
-            person: init.person,
+            wake: init.wake,
+            start: init.start,
+            server: init.options.server,
+            person: init.options.person,
             locale: init.locale,
             window,
             open: None,
@@ -201,9 +197,10 @@ impl Component for App {
             deleting: None,
             is_creating: false,
             from_file: None,
-            share: None,
         };
-        if let Some((id, kind)) = init.document {
+        if let Some(invitation) = init.options.invitation {
+            app.sign_in(invitation, true, &sender);
+        } else if let Some((id, kind)) = init.options.document {
             app.open(id, kind, true, &sender);
         }
         ComponentParts { model: app, widgets: () }
@@ -234,41 +231,15 @@ impl Component for App {
                     files::save(root, self.title(&handle.document), page.model().content());
                 }
             }
-            AppMsg::AskRename(id) => {
-                if let Some(id) = self.meant(id).filter(|_| self.can_ask()) {
-                    let title = self.title(&id);
-                    let sender = sender.input_sender().clone();
-                    dialogs::rename(root, "Rename Document", &title, move |title| {
-                        sender.emit(AppMsg::Rename(id.clone(), title))
-                    });
-                }
-            }
-            AppMsg::Rename(id, title) => self.request(DirectoryRequest::Rename(id, title)),
-            AppMsg::AskDelete(id) => {
-                if let Some(id) = self.meant(id).filter(|_| self.can_ask()) {
-                    let title = self.title(&id);
-                    let sender = sender.input_sender().clone();
-                    dialogs::delete(root, &title, move || sender.emit(AppMsg::Delete(id.clone())));
-                }
-            }
-            AppMsg::Delete(id) => {
-                // Deleting needs a connection. The page closes when the session reports that the document is
-                // gone.
-                self.deleting = Some(id.clone());
-                self.request(DirectoryRequest::Delete(id));
-            }
+            AppMsg::Ask(ask) => self.ask(ask, root, &sender),
+            AppMsg::AskAbout(ask, id) => self.ask_about(ask, id, root, &sender),
+            AppMsg::Request(request) => self.request(request),
+            AppMsg::SignIn(link, is_remembered) => self.sign_in(link, is_remembered, &sender),
+            AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
                 // The button that has the keyboard is about to go.
                 sender.input(AppMsg::ToPage(PageInput::Focus));
                 if let Some(Err(error)) = self.open.as_ref().map(|open| open.handle.remove_other_roots()) {
-                    self.window.toast(&error.to_string());
-                }
-            }
-            AppMsg::Share => self.open_share_dialog(root, &sender),
-            AppMsg::Links(id, request) => {
-                if let Some(session) = &self.session
-                    && let Err(error) = session.request_links(id, request)
-                {
                     self.window.toast(&error.to_string());
                 }
             }
@@ -284,8 +255,8 @@ impl Component for App {
                 None => drop(self.window.keys.give_up()),
             },
             AppMsg::SearchDocuments => self.window.search_documents(),
-            AppMsg::Search(text) => {
-                if let Some(Err(error)) = self.session.as_ref().map(|session| session.search(text)) {
+            AppMsg::Search(wanted) => {
+                if let Some(Err(error)) = self.session.as_ref().map(|session| session.search(wanted)) {
                     self.window.toast(&error.to_string());
                 }
             }
@@ -352,6 +323,7 @@ impl App {
         self.window.show_page(page.widget(), self.server.page(&id).is_some());
         self.window.enable("save-file", kind == Kind::Sheet);
         self.window.select(Some(&id));
+        self.note_opened(&id);
         let status = Status::default();
         self.window.show_status(&status);
         self.window.show_people(&self.person, &[]);
@@ -363,22 +335,6 @@ impl App {
         page.emit(PageInput::Person(self.person.name.clone()));
         self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false });
         self.show_title();
-    }
-
-    fn open_share_dialog(&mut self, root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
-        let Some(open) = &self.open else { return };
-        let id = open.handle.document.clone();
-        let Some(address) = self.server.page(&id) else { return };
-        let title = self.title(&id);
-        let sharing = if open.status.access.links {
-            let (id, sender) = (id.clone(), sender.input_sender().clone());
-            Sharing::Links(Box::new(move |request| sender.emit(AppMsg::Links(id.clone(), request))))
-        } else if self.server.has_token() {
-            Sharing::Address(address, ONLY_ADMINS_SHARE)
-        } else {
-            Sharing::Address(address, OPEN_TO_ALL)
-        };
-        self.share = Some((id, ShareDialog::open(root, &title, sharing)));
     }
 
     /// Makes an edit of the text in an open cell editor, as the page is about to go.
@@ -402,7 +358,7 @@ impl App {
 
     fn news(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
-        let Batch { document, directory, found, links, created, notices } = session.take();
+        let Batch { document, directory, found, created, notices } = session.take();
         if let Some(news) = document {
             self.document_news(news);
         }
@@ -426,13 +382,10 @@ impl App {
             }
             None => {}
         }
-        if let Some((text, found)) = found {
-            self.window.show_found(&text, found, self.open.as_ref().map(|open| &open.handle.document));
+        if let Some((wanted, found)) = found {
+            let open = self.open.as_ref().map(|open| &open.handle.document);
+            self.window.sidebar.show_found(wanted, found.map(|found| found.entries), open);
             self.show_title();
-        }
-        // An answer may come after the dialog for another document was opened.
-        if let Some((shared, dialog)) = self.share.as_ref().filter(|(_, dialog)| dialog.is_open()) {
-            links.into_iter().filter(|(id, _)| id == shared).for_each(|(_, links)| dialog.show(links));
         }
         if let Some((id, kind)) = created {
             self.open(id.clone(), kind, false, sender);
@@ -517,7 +470,11 @@ impl App {
         }
     }
 
-    fn request(&self, request: DirectoryRequest) {
+    fn request(&mut self, request: DirectoryRequest) {
+        // The page closes when the session reports that the document is gone.
+        if let DirectoryRequest::Delete(id) = &request {
+            self.deleting = Some(id.clone());
+        }
         if let Some(session) = &self.session
             && let Err(error) = session.request(request)
         {
@@ -525,26 +482,8 @@ impl App {
         }
     }
 
-    /// The document for an action: the named one, or the open one.
-    fn meant(&self, id: Option<DocumentId>) -> Option<DocumentId> {
-        id.or_else(|| self.open.as_ref().map(|open| open.handle.document.clone()))
-    }
-
-    /// Returns true if there is a connection, which changes to the list of documents need. Without one it
-    /// tells the person so.
-    fn can_ask(&self) -> bool {
-        let online = match &self.open {
-            Some(open) => open.status.connection != Connection::Offline,
-            None => self.reachable,
-        };
-        if !online {
-            self.window.toast(NEEDS_CONNECTION);
-        }
-        online
-    }
-
     fn title(&self, id: &DocumentId) -> String {
-        self.window.title_of(id).unwrap_or_else(|| id.to_string())
+        self.window.sidebar.entry(id).map_or_else(|| id.to_string(), |entry| entry.title)
     }
 
     fn show_title(&self) {

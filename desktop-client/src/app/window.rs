@@ -14,7 +14,7 @@ use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
 use crate::session::person::Peer;
 use crate::session::status::Status;
-use crate::session::{DirectoryError, Listing, Person};
+use crate::session::{Listing, Person};
 use crate::ui::banner::Banner;
 use crate::ui::named::{icon_button, menu_button, named};
 use crate::ui::other_roots::OtherRootsBanner;
@@ -38,7 +38,7 @@ const TOAST_S: u32 = 15;
 pub(super) struct Window {
     root: adw::ApplicationWindow,
     flap: adw::Flap,
-    sidebar: Sidebar,
+    pub(super) sidebar: Sidebar,
     title: adw::WindowTitle,
     people: People,
     banner: Banner,
@@ -59,7 +59,7 @@ impl Window {
         let search = open.clone();
         let sidebar = Sidebar::new(
             move |id, kind| open.emit(AppMsg::Open(id, kind)),
-            move |text| search.emit(AppMsg::Search(text)),
+            move |wanted| search.emit(AppMsg::Search(wanted)),
         );
         let title = adw::WindowTitle::new("RustiDocs", "");
         let (people, banner, status) =
@@ -170,6 +170,7 @@ impl Window {
         self.share.set_visible(false);
         self.enable("share", false);
         self.enable("save-file", false);
+        self.enable("history", false);
         self.people.hide();
         self.banner.say(None);
         self.other_roots.show(&OtherRoots::default());
@@ -193,20 +194,11 @@ impl Window {
         self.sidebar.show(listing.entries, open);
     }
 
-    pub(super) fn show_found(
-        &self,
-        text: &str,
-        found: Result<Listing, DirectoryError>,
-        open: Option<&DocumentId>,
-    ) {
-        self.sidebar.show_found(text, found.map(|found| found.entries), open);
-    }
-
     /// Offers only those changes of the list that the server allows.
     pub(super) fn offer(&self, role: Role, may_create: bool) {
-        self.enable("rename", role >= Role::Write);
-        self.enable("delete", role >= Role::Admin);
-        for action in ["new-text", "new-sheet", "open-file"] {
+        self.enable("members", role == Role::Admin);
+        self.enable("audit", role == Role::Admin);
+        for action in ["new-text", "new-sheet", "open-file", "copy"] {
             self.enable(action, may_create);
         }
     }
@@ -217,10 +209,6 @@ impl Window {
 
     pub(super) fn select(&self, open: Option<&DocumentId>) {
         self.sidebar.select(open);
-    }
-
-    pub(super) fn title_of(&self, id: &DocumentId) -> Option<String> {
-        self.sidebar.title(id)
     }
 
     pub(super) fn show_title(&self, open: Option<&str>) {
@@ -241,7 +229,7 @@ impl Window {
         self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
         self.banner.say(status.banner().as_deref());
         self.other_roots.offer_removal(status.access.role == Role::Admin);
-        let actions = [("rename-open", Role::Write), ("delete-open", Role::Admin)];
+        let actions = [("history", Role::Write), ("rename-open", Role::Write), ("delete-open", Role::Admin)];
         for (action, needed) in actions {
             self.enable(action, status.access.role >= needed);
         }
@@ -330,9 +318,15 @@ fn main_menu() -> gtk::MenuButton {
     let document = gio::Menu::new();
     document.append(Some("_Find…"), Some("win.find"));
     document.append(Some("_Share…"), Some("win.share"));
+    document.append(Some("Version _History"), Some("win.history"));
     document.append(Some("Save as _File…"), Some("win.save-file"));
     document.append(Some("_Rename…"), Some("win.rename-open"));
     document.append(Some("_Delete…"), Some("win.delete-open"));
+    let team = gio::Menu::new();
+    team.append(Some("_Trash"), Some("win.trash"));
+    team.append(Some("_Members"), Some("win.members"));
+    team.append(Some("Audit _Log"), Some("win.audit"));
+    team.append(Some("Server and A_ccount"), Some("win.account"));
     let look = gio::Menu::new();
     for (words, target) in [("As the _Desktop", "default"), ("_Light", "light"), ("Dar_k", "dark")] {
         let item = gio::MenuItem::new(Some(words), None);
@@ -344,6 +338,7 @@ fn main_menu() -> gtk::MenuButton {
     about.append(Some("_About RustiDocs"), Some("win.about"));
     let menu = gio::Menu::new();
     menu.append_section(None, &document);
+    menu.append_section(None, &team);
     menu.append_submenu(Some("_Appearance"), &look);
     menu.append_section(None, &about);
     let button = menu_button("Main menu");

@@ -89,8 +89,8 @@ pub const DIRECTORY_WAIT: Duration = Duration::from_secs(4);
 /// Most documents in the list.
 pub const DIRECTORY_DOCUMENTS_MAX: usize = 1_000;
 
-/// Longest answer about the list of documents, bytes.
-pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Longest answer of the service, bytes. The changes of a version have two texts.
+pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
 
 /// Longest time for which a closed window still saves its last edits. The journal keeps the rest.
 pub const CLOSE_DEADLINE: Duration = Duration::from_millis(1_500);

@@ -15,7 +15,7 @@ use shared::names::DocumentId;
 use shared::rt::time::{Instant, sleep_until};
 use tokio::sync::Notify;
 
-use super::directory::{DirectoryError, Links, Listing};
+use super::directory::{DirectoryError, Listing, Wanted};
 use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
 use super::notice::Notice;
 use super::person::Peer;
@@ -36,10 +36,7 @@ pub struct Batch {
     /// The list of documents, if it was read again, or the reason why it could not be read.
     pub directory: Option<Result<Listing, DirectoryError>>,
     /// The last search, and its answer.
-    pub found: Option<(String, Result<Listing, DirectoryError>)>,
-    /// The links to a document after each request of the person, or the reason why it failed. None may be
-    /// left out, because nobody can read the address of a new link again.
-    pub links: Vec<(DocumentId, Result<Links, DirectoryError>)>,
+    pub found: Option<(Wanted, Result<Listing, DirectoryError>)>,
     /// A document that the window must open: it was just created, or it has another kind than the open page.
     pub created: Option<(DocumentId, Kind)>,
     /// Messages for the person.

@@ -10,7 +10,8 @@
 //!   [`presence`], [`saving`] and [`status`].
 //! - [`connection`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
 //!   address. [`url`]: links that people send each other. [`connect`]: the socket.
-//! - [`directory`]: the list of documents. `worker`: the session's thread.
+//! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
+//! - [`logins`]: the links with which the person has signed in.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
 //! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
 //! - [`limits`]: all bounds.
@@ -27,6 +28,7 @@ use shared::rt::time::Instant;
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 
+pub mod api;
 pub mod backoff;
 pub mod colors;
 pub mod connect;
@@ -34,6 +36,7 @@ pub mod connection;
 pub mod directory;
 pub mod journal;
 pub mod limits;
+pub mod logins;
 pub mod mailbox;
 pub mod notice;
 pub mod outgoing;
@@ -50,8 +53,9 @@ pub mod testing;
 pub mod url;
 mod worker;
 
+pub use api::Api;
 use directory::Directory;
-pub use directory::{DirectoryError, DirectoryRequest, Entry, Link, LinkRequest, Links, Listing};
+pub use directory::{DirectoryError, DirectoryRequest, Entry, Listing, Wanted};
 use journal::Folder;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
@@ -155,22 +159,18 @@ impl Session {
         self.send(Command::Directory(request))
     }
 
-    /// Searches the titles of all documents. The answer comes in a batch, unless another search follows. An
-    /// empty text ends the search.
+    /// Searches among all documents. The answer comes in a batch, unless another search follows. The default
+    /// ends the search.
     ///
     /// # Errors
     /// The session takes no command now.
-    pub fn search(&self, text: String) -> Result<(), SendError> {
-        self.send(Command::Search(text))
+    pub fn search(&self, wanted: Wanted) -> Result<(), SendError> {
+        self.send(Command::Search(wanted))
     }
 
-    /// Sends a request about the links to a document. The answer comes in a batch.
-    ///
-    /// # Errors
-    ///
-    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
-    pub fn request_links(&self, document: DocumentId, request: LinkRequest) -> Result<(), SendError> {
-        self.send(Command::Links(document, request))
+    /// Returns the handle for further requests.
+    pub fn api(&self) -> Api {
+        Api(self.commands.clone())
     }
 
     /// Takes all news since the last call.

@@ -105,9 +105,14 @@ impl Server {
 
     /// The address of a document's page for browsers. A cluster without a document service has no pages.
     pub fn page(&self, document: &DocumentId) -> Option<String> {
+        Some(self.root()? + &document.page_path())
+    }
+
+    /// The beginning of the addresses of all pages.
+    pub fn root(&self) -> Option<String> {
         match self {
             Server::Service { authority, prefix, encryption, .. } => {
-                Some(format!("{}{prefix}{}", origin(authority, encryption.is_some()), document.page_path()))
+                Some(origin(authority, encryption.is_some()) + prefix)
             }
             Server::Cluster { .. } => None,
         }
@@ -123,7 +128,7 @@ impl Server {
 }
 
 /// The origin of a service's pages, as browsers write it: without the usual port.
-pub(super) fn origin(authority: &str, is_encrypted: bool) -> String {
+fn origin(authority: &str, is_encrypted: bool) -> String {
     let (scheme, usual_port) = if is_encrypted { ("https", ":443") } else { ("http", ":80") };
     format!("{scheme}://{}", authority.strip_suffix(usual_port).unwrap_or(authority))
 }

@@ -3,9 +3,11 @@
 use percent_encoding::percent_decode_str;
 use url::{Position, Url};
 
+use super::Server;
+
 /// The address of a page of the service, such as `http://127.0.0.1:8080/d/notes#TOKEN`. It is what people
 /// send each other.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct PageAddress {
     /// Scheme, host, port, the path of a proxy, and the query, which may name certificates.
     pub server: String,
@@ -31,10 +33,35 @@ impl PageAddress {
         let token = url.fragment().filter(|token| !token.is_empty()).map(str::to_owned);
         Some(PageAddress { server: format!("{origin}{prefix}{query}"), document, token })
     }
+
+    /// Writes the address, with its token.
+    pub fn link(&self) -> String {
+        let (root, query) = self.server.split_at(self.server.find('?').unwrap_or(self.server.len()));
+        let page = self.document.as_deref().map(|id| format!("d/{}", path_segment(id))).unwrap_or_default();
+        format!("{root}/{page}{query}#{}", self.token.as_deref().unwrap_or_default())
+    }
+
+    /// Returns the token of an invitation, if the address is one.
+    pub fn invitation(&self) -> Option<&str> {
+        self.token.as_deref()?.strip_prefix("join=")
+    }
+
+    /// Returns true if both lead to the same service, however they spell it.
+    pub fn has_server_of(&self, other: &PageAddress) -> bool {
+        let name = |page: &PageAddress| page.server.parse::<Server>().ok().map(|server| server.to_string());
+        name(self).is_some_and(|server| Some(server) == name(other))
+    }
+}
+
+/// Logs do not show the token.
+impl std::fmt::Debug for PageAddress {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("PageAddress").field(&self.server).field(&self.document).finish()
+    }
 }
 
 /// A name as one segment of a path. Everything but unreserved characters is percent-encoded.
-pub(super) fn path_segment(name: &str) -> String {
+pub fn path_segment(name: &str) -> String {
     match name {
         "." => "%2E".to_owned(),
         ".." => "%2E%2E".to_owned(),

@@ -8,7 +8,8 @@ use shared::rt::task::{self, JoinHandle};
 use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, timeout};
 use tokio::sync::mpsc;
 
-use super::directory::{Directory, DirectoryError, DirectoryRequest, LinkRequest};
+use super::api::Call;
+use super::directory::{Directory, DirectoryError, DirectoryRequest, Wanted};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpeningId};
 use super::notice::{NEEDS_CONNECTION, Notice};
@@ -27,9 +28,9 @@ pub(super) enum Command {
     /// A request about the list of documents.
     Directory(DirectoryRequest),
     /// A search among all documents. It replaces the one before.
-    Search(String),
-    /// A request about the links to a document.
-    Links(DocumentId, LinkRequest),
+    Search(Wanted),
+    /// A request of a dialog.
+    Call(Call),
     /// Ends the session, because the window was closed.
     Shutdown,
 }
@@ -44,8 +45,8 @@ struct OpenRoom {
 pub(super) struct Worker {
     context: RoomContext,
     rooms: BTreeMap<DocumentId, OpenRoom>,
-    /// The text in the search field.
-    search: String,
+    /// The view and the search of the sidebar.
+    search: Wanted,
     /// The tasks that read the list and that search. There is one of each at most.
     listing: Option<JoinHandle<()>>,
     searching: Option<JoinHandle<()>>,
@@ -53,7 +54,7 @@ pub(super) struct Worker {
 
 impl Worker {
     pub(super) fn new(context: RoomContext) -> Worker {
-        Worker { context, rooms: BTreeMap::new(), search: String::new(), listing: None, searching: None }
+        Worker { context, rooms: BTreeMap::new(), search: Wanted::default(), listing: None, searching: None }
     }
 
     /// Runs until the window is closed. Then it waits until everything is saved, but at most
@@ -75,8 +76,8 @@ impl Worker {
                     Some(Command::Open(opening)) => self.open(opening).await,
                     Some(Command::Room(opening_id, command)) => self.forward(opening_id, command).await,
                     Some(Command::Directory(request)) => self.request(request),
-                    Some(Command::Search(text)) => self.search(text),
-                    Some(Command::Links(document, request)) => self.request_links(document, request),
+                    Some(Command::Search(wanted)) => self.search(wanted),
+                    Some(Command::Call(call)) => self.call(call),
                     Some(Command::Shutdown) | None => break,
                 },
                 _ = list.tick() => self.list(),
@@ -124,14 +125,17 @@ impl Worker {
     fn list(&mut self) {
         if self.listing.as_ref().is_none_or(JoinHandle::is_finished) {
             let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
-            self.listing = Some(task::spawn(async move { list(&directory, &mailbox).await }));
+            // A view is kept new too. A search is not, because it costs more.
+            let view =
+                Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
+            self.listing = Some(task::spawn(async move { list(&directory, &mailbox, view).await }));
         }
     }
 
-    fn search(&mut self, text: String) {
-        self.search.clone_from(&text);
+    fn search(&mut self, wanted: Wanted) {
+        self.search.clone_from(&wanted);
         let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
-        let searching = task::spawn(async move { search(&directory, &mailbox, text).await });
+        let searching = task::spawn(async move { search(&directory, &mailbox, wanted).await });
         if let Some(earlier) = self.searching.replace(searching) {
             earlier.abort();
         }
@@ -144,7 +148,7 @@ impl Worker {
             DirectoryRequest::Delete(id) => self.rooms.get(id).map(|room| room.commands.clone()),
             _ => None,
         };
-        let text = self.search.clone();
+        let wanted = self.search.clone();
         task::spawn(async move {
             match execute(&directory, &mailbox, request, deleted).await {
                 Ok(()) => {}
@@ -153,16 +157,19 @@ impl Worker {
                 }
                 Err(DirectoryError::Unreachable) => return mailbox.notify(Notice::new(NEEDS_CONNECTION)),
             }
-            list(&directory, &mailbox).await;
-            search(&directory, &mailbox, text).await;
+            list(&directory, &mailbox, wanted).await;
         });
     }
 
-    fn request_links(&self, document: DocumentId, request: LinkRequest) {
+    fn call(&self, Call { method, path, body, answer }: Call) {
         let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+        let wanted = self.search.clone();
         task::spawn(async move {
-            let links = directory.links(&document, request).await;
-            mailbox.post(|batch| batch.links.push((document, links)));
+            let is_change = !method.is_safe();
+            let _ = answer.send(directory.call(method, &path, body.as_ref()).await);
+            if is_change {
+                list(&directory, &mailbox, wanted).await;
+            }
         });
     }
 
@@ -181,15 +188,16 @@ impl Worker {
     }
 }
 
-async fn list(directory: &Directory, mailbox: &Mailbox) {
-    let listed = directory.list("").await;
+async fn list(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) {
+    let listed = directory.list(&Wanted::default()).await;
     mailbox.post(|batch| batch.directory = Some(listed));
+    search(directory, mailbox, wanted).await;
 }
 
-async fn search(directory: &Directory, mailbox: &Mailbox, text: String) {
-    if !text.is_empty() {
-        let found = directory.list(&text).await;
-        mailbox.post(|batch| batch.found = Some((text, found)));
+async fn search(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) {
+    if wanted != Wanted::default() {
+        let found = directory.list(&wanted).await;
+        mailbox.post(|batch| batch.found = Some((wanted, found)));
     }
 }
 

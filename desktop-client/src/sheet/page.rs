@@ -218,7 +218,8 @@ impl SheetPage {
         let window = self.binding.grid().root().and_downcast::<adw::ApplicationWindow>();
         if let Some(window) = window {
             let binding = Rc::clone(&self.binding);
-            dialogs::rename(&window, "Rename Sheet", name, move |name| binding.rename(&sheet, &name));
+            let answer = dialogs::ask(&window, ["Rename Sheet", "", "Title", "_Rename"], name);
+            relm4::spawn_local(async move { answer.await.map(|name| binding.rename(&sheet, &name)) });
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Dialogs and other windows beside the main one.
 
+use std::pin::Pin;
+
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
@@ -10,42 +12,62 @@ use super::named::named;
 /// Description of the shortcuts window.
 const SHORTCUTS: &str = include_str!("shortcuts.ui");
 
+/// The response that does what a dialog is for.
+const YES: &str = "yes";
+
 /// Longest title in a heading, characters.
 const HEADING_CHARS_MAX: usize = 60;
 
-/// Asks for a new title. `done` gets it without spaces around it.
-pub fn rename(window: &adw::ApplicationWindow, heading: &str, title: &str, done: impl Fn(String) + 'static) {
-    let entry: gtk::Entry = named("Title");
-    entry.set_text(title);
+/// Asks for one line of text, which is `text` at first. Returns it without spaces around it, unless the
+/// person cancels. `hint` stands above it. Without a hint, the line must not be empty.
+pub fn ask(
+    window: &impl IsA<gtk::Window>,
+    [heading, hint, label, verb]: [&str; 4],
+    text: &str,
+) -> Answer<String> {
+    let entry: gtk::Entry = named(label);
+    entry.set_text(text);
     confirm_on_return(&entry);
     entry.set_width_chars(32);
     entry.set_max_length(i32::try_from(DOCUMENT_TITLE_BYTES_MAX / 4).unwrap_or(i32::MAX));
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(heading)
-        .extra_child(&entry)
-        .default_response("rename")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", "_Cancel");
-    dialog.add_response("rename", "_Rename");
-    dialog.set_response_appearance("rename", adw::ResponseAppearance::Suggested);
-    entry.connect_changed(glib::clone!(
-        #[weak]
-        dialog,
-        move |entry| dialog.set_response_enabled("rename", !entry.text().trim().is_empty())
-    ));
-    dialog.connect_response(
-        Some("rename"),
-        glib::clone!(
+    let dialog = question(window, [heading, hint, verb], adw::ResponseAppearance::Suggested);
+    dialog.set_extra_child(Some(&entry));
+    dialog.set_default_response(Some(YES));
+    if hint.is_empty() {
+        dialog.set_response_enabled(YES, !text.is_empty());
+        entry.connect_changed(glib::clone!(
             #[weak]
-            entry,
-            move |_, _| done(entry.text().trim().to_owned())
-        ),
-    );
-    dialog.present();
+            dialog,
+            move |entry| dialog.set_response_enabled(YES, !entry.text().trim().is_empty())
+        ));
+    }
+    let field = entry.clone();
+    let answer = present(&dialog, move || field.text().trim().to_owned());
     entry.grab_focus();
+    answer
+}
+
+/// The answer to a dialog. It is `None` if the person cancels.
+pub type Answer<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
+
+fn question(
+    window: &impl IsA<gtk::Window>,
+    [heading, body, verb]: [&str; 3],
+    look: adw::ResponseAppearance,
+) -> adw::MessageDialog {
+    let dialog = adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(body);
+    let dialog = dialog.default_response("cancel").close_response("cancel").build();
+    dialog.add_response("cancel", "_Cancel");
+    dialog.add_response(YES, verb);
+    dialog.set_response_appearance(YES, look);
+    dialog
+}
+
+fn present<T: 'static>(dialog: &adw::MessageDialog, value: impl Fn() -> T + 'static) -> Answer<T> {
+    let (sender, receiver) = relm4::channel();
+    dialog.connect_response(None, move |_, response| drop(sender.send((response == YES).then(&value))));
+    dialog.present();
+    Box::pin(async move { receiver.recv().await.flatten() })
 }
 
 /// Lets Return in an entry click the default button of its popover or dialog. GTK itself would do that a
@@ -60,25 +82,13 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
     });
 }
 
-/// Asks for a confirmation, and then calls `done`.
-pub fn delete(window: &adw::ApplicationWindow, title: &str, done: impl Fn() + 'static) {
-    let dialog = adw::MessageDialog::builder()
-        .transient_for(window)
-        .modal(true)
-        .heading(format!("Delete “{}”?", short(title)))
-        .body("It will be gone for everybody. This cannot be undone.")
-        .default_response("cancel")
-        .close_response("cancel")
-        .build();
-    dialog.add_response("cancel", "_Cancel");
-    dialog.add_response("delete", "_Delete");
-    dialog.set_response_appearance("delete", adw::ResponseAppearance::Destructive);
-    dialog.connect_response(Some("delete"), move |_, _| done());
-    dialog.present();
+/// Asks for a confirmation of something that removes. `words` are heading, body and verb.
+pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> Answer<()> {
+    present(&question(window, words, adw::ResponseAppearance::Destructive), || ())
 }
 
 /// Cuts a title so that it fits into a heading of two lines.
-fn short(title: &str) -> String {
+pub fn short(title: &str) -> String {
     let mut letters = title.chars();
     let short: String = letters.by_ref().take(HEADING_CHARS_MAX).collect();
     if letters.next().is_some() { format!("{}…", short.trim_end()) } else { short }

@@ -8,20 +8,26 @@
 //! - [`other_roots`]: the banner about data beside the text or the sheets.
 //! - [`empty`]: pages without a document.
 //! - [`find_bar`]: the find bar of a page.
-//! - [`dialogs`]: rename, delete, about, shortcuts. [`share`]: links to a document.
+//! - [`dialogs`]: questions, about, shortcuts.
+//! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
+//!   [`members`].
 //! - [`named`]: names of widgets for screen readers. [`keys`]: keys that type.
 //! - [`style`]: colours and sizes; [`contrast`]: letters on the colour of a person.
 
 use std::time::Duration;
 
 pub mod banner;
+pub mod changes;
 pub mod contrast;
 pub mod dialogs;
 pub mod empty;
 pub mod find_bar;
+pub mod history;
 pub mod keys;
+pub mod members;
 pub mod named;
 pub mod other_roots;
+pub mod panel;
 pub mod people;
 pub mod share;
 pub mod sidebar;
@@ -29,6 +35,7 @@ pub mod status_bar;
 pub mod style;
 #[cfg(test)]
 pub(crate) mod testing;
+pub mod trash;
 
 /// Time for which a name stays beside the caret or the cells of a person who moved.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);

@@ -1,20 +1,34 @@
-//! The dialog that shares a document: its address, or links with a right and an end, and the list of those
-//! links. It has the words of the page in the browser (`doc-service/web/src/share`).
+//! The dialog that shares a document: with members, by links with a right and an end, or only its address. It
+//! has the words of the page in the browser (`doc-service/web/src/share`).
 
-use std::cell::RefCell;
 use std::rc::Rc;
 
 use adw::prelude::*;
-use gtk::glib;
+use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::people::Role;
+use rustidocs_document::catalog::Sharing;
+use rustidocs_document::people::member::{Member, MemberState};
+use rustidocs_document::people::{Access, Role};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use shared::names::DocumentId;
 
-use super::named::{icon_button, named};
-use crate::session::{DirectoryError, Link, LinkRequest, Links};
+use super::panel::{Outcome, Panel, Rows, choice_row, chosen, entered, facts, local_time, row, words};
+use crate::session::url::path_segment;
+use crate::session::{Api, DirectoryError, Server};
 
 /// The rights that a link can give, with their words. The first one is chosen at first.
 const ROLES: [(Role, &str); 3] =
     [(Role::Write, "can write"), (Role::Read, "can read"), (Role::Admin, "can write, share and delete")];
+
+/// The rights of a member.
+const RIGHTS: [(Right, &str); 5] = [
+    (Right::Role(None), "no access"),
+    (Right::Role(Some(Role::Read)), "can read"),
+    (Right::Role(Some(Role::Write)), "can write"),
+    (Right::Role(Some(Role::Admin)), "can write, share and delete"),
+    (Right::Owner, "owns it"),
+];
 
 /// The times for which a link can be valid, with their words. The first one is chosen at first.
 const ENDS: [(Option<&str>, &str); 4] = [
@@ -24,219 +38,162 @@ const ENDS: [(Option<&str>, &str); 4] = [
     (None, "never"),
 ];
 
-/// Size of the window with the form and the first links, pixels.
-const FORM_HEIGHT: i32 = 620;
+/// Told to people who share a document of a service without tokens.
+const OPEN_TO_ALL: &str = "Everybody who reaches this server can open this address and write along.";
 
-/// Most characters of the name in a link.
-const NAME_CHARS_MAX: i32 = 64;
+/// Told to people who may not make links.
+const ONLY_OWNERS_SHARE: &str =
+    "This address works for people who have access already. Only its owner can make links for others.";
 
-/// The name of a link that is for nobody in particular.
-const ANYBODY: &str = "Anybody";
-
-/// What the person may do in the dialog.
-pub enum Sharing {
-    /// They may make links. The function sends requests about them; [`ShareDialog::show`] takes the answers.
-    Links(Box<dyn Fn(LinkRequest)>),
-    /// They can only pass on this address of the page. The sentence says who can open it.
-    Address(String, &'static str),
+#[derive(Clone, Copy, PartialEq)]
+enum Right {
+    Role(Option<Role>),
+    Owner,
 }
 
-/// An open dialog.
-#[derive(Clone)]
-pub struct ShareDialog {
-    window: adw::Window,
-    toasts: adw::ToastOverlay,
-    page: adw::PreferencesPage,
-    make: gtk::Button,
-    made: adw::PreferencesGroup,
-    address: adw::ActionRow,
-    links: adw::PreferencesGroup,
-    rows: Rc<RefCell<Vec<adw::ActionRow>>>,
-    ask: Rc<dyn Fn(LinkRequest)>,
+#[derive(Deserialize)]
+struct Link {
+    id: String,
+    role: Role,
+    name: Option<String>,
+    /// Unix seconds.
+    expires: Option<u64>,
 }
 
-impl ShareDialog {
-    /// Opens the dialog for a document with this title.
-    pub fn open(parent: &adw::ApplicationWindow, title: &str, sharing: Sharing) -> ShareDialog {
-        let (page, toasts) = (adw::PreferencesPage::new(), adw::ToastOverlay::new());
-        let content = gtk::Box::new(gtk::Orientation::Vertical, 0);
-        content.append(&adw::HeaderBar::new());
-        content.append(&toasts);
-        toasts.set_child(Some(&page));
-        toasts.set_vexpand(true);
-        let window = adw::Window::builder()
-            .transient_for(parent)
-            .modal(true)
-            .title(format!("Share “{title}”"))
-            .default_width(480)
-            .content(&content)
-            .build();
-        let (address, made) = address_group(&toasts);
-        let (hint, ask): (_, Rc<dyn Fn(LinkRequest)>) = match sharing {
-            Sharing::Links(ask) => (None, ask.into()),
-            Sharing::Address(page, hint) => {
-                address.set_subtitle(&page);
-                (Some(hint), Rc::new(|_| {}))
-            }
-        };
-        let dialog = ShareDialog {
-            window,
-            toasts,
-            page,
-            make: gtk::Button::builder()
-                .label("Make a Link")
-                .halign(gtk::Align::Center)
-                .margin_top(18)
-                .css_classes(["pill", "suggested-action"])
-                .build(),
-            made,
-            address,
-            links: adw::PreferencesGroup::builder().title("Links").visible(false).build(),
-            rows: Rc::default(),
-            ask,
-        };
-        match hint {
-            Some(hint) => {
-                dialog.made.set_description(Some(hint));
-                dialog.page.add(&dialog.made);
-            }
-            None => dialog.add_form(),
-        }
-        dialog.close_on_escape();
-        dialog.window.present();
-        dialog
+struct Share {
+    /// The id of the document, as a part of a path.
+    id: String,
+    /// The member at this window. They become the owner of a document that has none.
+    member: Option<String>,
+    people: Rows,
+    made: Rows,
+    links: Rows,
+}
+
+/// Opens the dialog for a document, to which the person has this access.
+pub fn open(
+    around: (&adw::ApplicationWindow, Api),
+    server: &Server,
+    id: &DocumentId,
+    title: &str,
+    access: &Access,
+) {
+    let (page, form) =
+        (adw::PreferencesPage::new(), adw::PreferencesGroup::builder().visible(access.links).build());
+    let people = Rows::on(&page, "");
+    page.add(&form);
+    let (made, links) = (Rows::on(&page, ""), Rows::on(&page, "Links"));
+    let parts = Share { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
+    let panel = Panel::open(
+        around,
+        &format!("Share “{title}”"),
+        (520, if access.links { 680 } else { 220 }),
+        &page,
+        parts,
+    );
+    if !access.links {
+        let hint = if server.has_token() { ONLY_OWNERS_SHARE } else { OPEN_TO_ALL };
+        return panel.parts.made.show_to_copy("Address", server.page(id).unwrap_or_default(), hint);
+    }
+    let (role, end) = (choice_row("Whoever has the link", &ROLES), choice_row("The link ends", &ENDS));
+    let (name, root) =
+        (adw::EntryRow::builder().title("For one person (name)").build(), server.root().unwrap_or_default());
+    for widget in [role.upcast_ref::<gtk::Widget>(), end.upcast_ref(), name.upcast_ref()] {
+        form.add(widget);
+    }
+    let make = panel.button("Make a Link", "Make a Link", async move |panel| {
+        let body =
+            json!({ "role": chosen(&role, &ROLES), "expires": chosen(&end, &ENDS), "name": entered(&name) });
+        let link: Value = panel.api.call(Method::POST, &format!("/links/{}", panel.parts.id), body).await?;
+        let address = format!("{root}{}", link["address"].as_str().unwrap_or_default());
+        panel.parts.made.show_to_copy("Address", address, "Copy the link now. It is shown only once.");
+        panel.read_links().await
+    });
+    make.set_css_classes(&["pill", "suggested-action"]);
+    make.set_halign(gtk::Align::Center);
+    make.set_margin_top(18);
+    form.add(&make);
+    panel.run(async |panel| panel.read_links().await);
+    if access.team {
+        panel.run(async |panel| panel.read_people().await);
+    }
+}
+
+impl Panel<Share> {
+    async fn read_links(self: &Rc<Self>) -> Outcome {
+        let links: Vec<Link> = self.api.field(&format!("/links/{}", self.parts.id), "links").await?;
+        self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
+        Ok(())
     }
 
-    /// True until the person closes the dialog.
-    pub fn is_open(&self) -> bool {
-        self.window.is_visible()
+    fn link_row(self: &Rc<Self>, Link { id, role, name, expires }: Link) -> adw::ActionRow {
+        let (name, path) = (
+            name.as_deref().unwrap_or("Anybody"),
+            format!("/links/{}?link={}", self.parts.id, path_segment(&id)),
+        );
+        let revoke = self.button("Revoke", &format!("Revoke the link for {name}"), async move |panel| {
+            panel.api.change(Method::DELETE, &path, Value::Null).await?;
+            panel.read_links().await
+        });
+        let end = expires
+            .map_or_else(|| "never ends".to_owned(), |end| local_time(end.saturating_mul(1_000), "until %x"));
+        row(name, &facts(&[words(&ROLES, &role), &end]), [revoke.upcast()])
     }
 
-    /// Shows the answer to a request.
-    pub fn show(&self, answer: Result<Links, DirectoryError>) {
-        self.make.set_sensitive(true);
-        let links = match answer {
-            Ok(links) => links,
-            Err(error) => {
-                let words = glib::markup_escape_text(&error.to_string());
-                return self.toasts.add_toast(adw::Toast::new(&words));
-            }
+    async fn sharing(&self) -> Result<Option<Sharing>, DirectoryError> {
+        let sharing: Option<Sharing> =
+            self.api.field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
+        let first = |owner| Sharing { owner, workspace: Some(Role::Write), ..Sharing::default() };
+        Ok(sharing.or(self.parts.member.clone().map(first)))
+    }
+
+    async fn read_people(self: &Rc<Self>) -> Outcome {
+        if let Some(sharing) = self.sharing().await? {
+            self.show_people(&sharing, &self.api.field::<Vec<Member>>("/members", "members").await?);
+        }
+        Ok(())
+    }
+
+    fn show_people(self: &Rc<Self>, sharing: &Sharing, members: &[Member]) {
+        let choose = |name: &str, rights: &[_], role: Option<Role>, id: Option<String>| {
+            let give = async move |panel: &Rc<Self>, right| panel.give(id.clone(), right).await;
+            row(name, "", [self.choice(name, (rights, &Right::Role(role)), give).upcast()])
         };
-        if let Some(address) = links.made {
-            self.address.set_subtitle(&address);
-            self.made.set_visible(true);
+        let (mut rows, mut rest) = (Vec::new(), vec![(None, "Add a member…")]);
+        for Member { id, name, state, .. } in members {
+            match sharing.people.get(id) {
+                _ if *id == sharing.owner => {
+                    rows.insert(0, row(name, "", [gtk::Label::new(Some("owns it")).upcast()]))
+                }
+                _ if *state == MemberState::Removed => {}
+                Some(role) => rows.push(choose(name, &RIGHTS, Some(*role), Some(id.clone()))),
+                None => rest.push((Some(id.clone()), name)),
+            }
         }
-        let rows = links.all.into_iter().map(|link| self.row(link)).collect();
-        for row in self.rows.replace(rows) {
-            self.links.remove(&row);
-        }
-        self.rows.borrow().iter().for_each(|row| self.links.add(row));
-        self.links.set_visible(!self.rows.borrow().is_empty());
-    }
-
-    /// Adds everything for people who may make links, and asks for the list.
-    fn add_form(&self) {
-        self.window.set_default_height(FORM_HEIGHT);
-        let role = choice("Whoever has the link", ROLES.iter().map(|(_, words)| *words));
-        let end = choice("The link ends", ENDS.iter().map(|(_, words)| *words));
-        let name = adw::EntryRow::builder().title("For one person (name)").build();
-        if let Some(text) = name.delegate().and_downcast::<gtk::Text>() {
-            text.set_max_length(NAME_CHARS_MAX);
-        }
-        let form = adw::PreferencesGroup::new();
-        for row in
-            [role.upcast_ref::<gtk::Widget>(), end.upcast_ref(), name.upcast_ref(), self.make.upcast_ref()]
-        {
-            form.add(row);
-        }
-        self.made.set_description(Some("Copy the link now. It is shown only once."));
-        self.made.set_visible(false);
-        for group in [&form, &self.made, &self.links] {
-            self.page.add(group);
-        }
-        let ask = Rc::clone(&self.ask);
-        self.make.connect_clicked(move |make| {
-            // Until the answer comes, another click would make another link.
-            make.set_sensitive(false);
-            let name = name.text().trim().to_owned();
-            ask(LinkRequest::Make {
-                role: chosen(&role, &ROLES),
-                expires: chosen(&end, &ENDS),
-                name: Some(name).filter(|name| !name.is_empty()),
+        rows.push(choose("All members", &RIGHTS[..4], sharing.workspace, None));
+        if rest.len() > 1 {
+            let add = self.choice("Add a member", (&rest, &None), async |panel, id| match id {
+                Some(_) => panel.give(id, Right::Role(Some(Role::Write))).await,
+                None => Ok(()),
             });
-        });
-        (self.ask)(LinkRequest::List);
-    }
-
-    fn row(&self, link: Link) -> adw::ActionRow {
-        let name = link.name.as_deref().unwrap_or(ANYBODY);
-        let row = adw::ActionRow::builder()
-            .use_markup(false)
-            .title(name)
-            .subtitle(format!("{} · {}", words(&ROLES, &link.role), until(link.expires)))
-            .build();
-        let revoke: gtk::Button = named(&format!("Revoke the link for {name}"));
-        // A label of the button itself would replace its name.
-        revoke.set_child(Some(&gtk::Label::new(Some("Revoke"))));
-        revoke.set_valign(gtk::Align::Center);
-        revoke.add_css_class("flat");
-        let ask = Rc::clone(&self.ask);
-        revoke.connect_clicked(move |revoke| {
-            revoke.set_sensitive(false);
-            ask(LinkRequest::Revoke(link.id.clone()));
-        });
-        row.add_suffix(&revoke);
-        row
-    }
-
-    fn close_on_escape(&self) {
-        let keys = gtk::ShortcutController::new();
-        let close = gtk::NamedAction::new("window.close");
-        keys.add_shortcut(gtk::Shortcut::new(gtk::ShortcutTrigger::parse_string("Escape"), Some(close)));
-        self.window.add_controller(keys);
-    }
-}
-
-/// A row with an address and a button that copies it.
-fn address_group(toasts: &adw::ToastOverlay) -> (adw::ActionRow, adw::PreferencesGroup) {
-    let address = adw::ActionRow::builder().use_markup(false).title("Address").subtitle_lines(1).build();
-    let copy = icon_button("edit-copy-symbolic", "Copy");
-    copy.set_valign(gtk::Align::Center);
-    copy.add_css_class("flat");
-    copy.connect_clicked(glib::clone!(
-        #[weak]
-        address,
-        #[weak]
-        toasts,
-        move |copy| {
-            copy.clipboard().set_text(&address.subtitle().unwrap_or_default());
-            toasts.add_toast(adw::Toast::new("Copied"));
+            rows.push(row("", "", [add.upcast()]));
         }
-    ));
-    address.add_suffix(&copy);
-    let group = adw::PreferencesGroup::new();
-    group.add(&address);
-    (address, group)
-}
+        self.parts.people.set(rows);
+    }
 
-fn choice<'w>(title: &str, words: impl Iterator<Item = &'w str>) -> adw::ComboRow {
-    let words = gtk::StringList::new(&words.collect::<Vec<_>>());
-    adw::ComboRow::builder().title(title).model(&words).build()
-}
-
-fn chosen<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T {
-    let place = usize::try_from(row.selected()).unwrap_or(0);
-    choices.get(place).unwrap_or(&choices[0]).0
-}
-
-fn words<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
-    choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, words)| words)
-}
-
-/// The end of a link in words, with the date as the person's country writes it.
-fn until(expires: Option<u64>) -> String {
-    let date = expires
-        .and_then(|end| i64::try_from(end).ok())
-        .and_then(|end| glib::DateTime::from_unix_local(end).and_then(|end| end.format("%x")).ok());
-    date.map_or_else(|| "never ends".to_owned(), |date| format!("until {date}"))
+    /// Gives a right to a member, or to all. Somebody else may have changed others while the dialog was open.
+    async fn give(self: &Rc<Self>, member: Option<String>, right: Right) -> Outcome {
+        let Some(mut sharing) = self.sharing().await? else { return Ok(()) };
+        match (member, right) {
+            (None, Right::Role(role)) => sharing.workspace = role,
+            (None, Right::Owner) => {}
+            (Some(id), Right::Role(None)) => _ = sharing.people.remove(&id),
+            (Some(id), Right::Role(Some(role))) => _ = sharing.people.insert(id, role),
+            (Some(id), Right::Owner) => {
+                _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), Role::Admin)
+            }
+        }
+        let done = self.api.change(Method::PUT, &format!("/sharing/{}", self.parts.id), json!(sharing)).await;
+        done.and(self.read_people().await)
+    }
 }

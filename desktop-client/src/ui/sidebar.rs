@@ -1,7 +1,7 @@
-//! The documents: a list to choose from, with a search field.
+//! The documents: a list to choose from, with a search field, views and folders.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -9,15 +9,27 @@ use gtk::prelude::*;
 use gtk::{gio, glib, pango};
 use relm4::gtk;
 use rustidocs_document::Kind;
-use rustidocs_document::catalog::Search;
+use rustidocs_document::catalog::{Search, View};
+use rustidocs_document::people::Role;
 use shared::names::DocumentId;
 
 use super::named::{menu_button, named};
+use super::panel::facts;
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
-use crate::session::{DirectoryError, Entry};
+use crate::session::{DirectoryError, Entry, Wanted};
 
 /// Time after which GTK has laid out new rows of the list: some frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
+
+const NO_DOCUMENTS: &str = "No documents yet";
+
+/// The views. Folders follow them in the same choice.
+const VIEWS: [(View, &str); 4] = [
+    (View::All, "All documents"),
+    (View::Recent, "Recent"),
+    (View::Starred, "Starred"),
+    (View::Shared, "Shared with me"),
+];
 
 /// The list of documents, with its search field.
 #[derive(Debug)]
@@ -25,6 +37,7 @@ pub struct Sidebar {
     root: gtk::Box,
     list: gtk::ListBox,
     search: gtk::SearchEntry,
+    views: gtk::DropDown,
     stack: gtk::Stack,
     /// A text that stands in place of an empty list, such as "No documents yet".
     words: gtk::Label,
@@ -35,21 +48,25 @@ pub struct Sidebar {
     /// The documents that were changed last.
     recent: RefCell<Vec<Entry>>,
     /// The answer to the search. It may have documents that are too old for `recent`.
-    found: RefCell<Vec<Entry>>,
+    found: RefCell<(Wanted, Vec<Entry>)>,
 }
 
 #[derive(Debug, Clone)]
 struct Row {
     row: gtk::ListBoxRow,
+    facts: gtk::Label,
+    more: gtk::MenuButton,
     entry: Entry,
+    /// Its place in the answer to the search.
+    found: Option<usize>,
     /// Sort key of the title, in the order of the person's language, and with 9 before 10.
     place: glib::FilenameCollationKey,
 }
 
 impl Sidebar {
     /// An empty list. `chosen` is called when the person chooses a document, and `searched` with each
-    /// new text of the search field.
-    pub fn new(chosen: impl Fn(DocumentId, Kind) + 'static, searched: impl Fn(String) + 'static) -> Sidebar {
+    /// new search or view.
+    pub fn new(chosen: impl Fn(DocumentId, Kind) + 'static, searched: impl Fn(Wanted) + 'static) -> Sidebar {
         let list: gtk::ListBox = named("Documents");
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");
@@ -76,7 +93,24 @@ impl Sidebar {
         stack.add_named(&scroller, Some("list"));
         let root = gtk::Box::builder().orientation(gtk::Orientation::Vertical).build();
         root.append(&search);
+        let views: gtk::DropDown = named("View");
+        views.set_model(Some(&gtk::StringList::new(&VIEWS.map(|(_, words)| words))));
+        views.add_css_class("sidebar-search");
+        views.set_visible(false);
+        root.append(&views);
         root.append(&stack);
+        let sign_in = gtk::Button::builder()
+            .label("Sign In…")
+            .action_name("win.account")
+            .css_classes(["sidebar-sign-in"])
+            .build();
+        // It is offered while the list cannot be read.
+        words
+            .bind_property("label", &sign_in, "visible")
+            .transform_to(|_, words: String| Some(!words.is_empty() && words != NO_DOCUMENTS))
+            .sync_create()
+            .build();
+        root.append(&sign_in);
 
         let rows: Rc<RefCell<BTreeMap<DocumentId, Row>>> = Rc::default();
         let known = Rc::clone(&rows);
@@ -86,28 +120,28 @@ impl Sidebar {
                 chosen(entry.id, entry.kind);
             }
         });
+        arrange(&list, &rows, &search, &views);
         let known = Rc::clone(&rows);
-        list.set_sort_func(move |a, b| {
-            let known = known.borrow();
-            let key = |row| row_of(&known, row).map(|known| (&known.place, &known.entry.id));
-            key(a).cmp(&key(b)).into()
-        });
-        let (known, wanted) = (Rc::clone(&rows), search.clone());
-        list.set_filter_func(move |row| {
-            row_of(&known.borrow(), row)
-                .is_none_or(|known| Search::new(&wanted.text()).finds(&known.entry.title))
-        });
-        search.connect_search_changed(glib::clone!(
+        let changed = Rc::new(glib::clone!(
             #[weak]
             list,
             #[weak]
             not_found,
-            move |search| {
+            #[weak]
+            search,
+            #[weak]
+            views,
+            move || {
+                known.borrow_mut().values_mut().for_each(|row| row.found = None);
                 not_found.set_label("Searching…");
                 list.invalidate_filter();
-                searched(search.text().trim().to_owned());
+                list.invalidate_sort();
+                searched(wanted(&search, &views));
             }
         ));
+        let chose = Rc::clone(&changed);
+        views.connect_selected_notify(move |_| chose());
+        search.connect_search_changed(move |_| changed());
         search.connect_activate(glib::clone!(
             #[weak]
             list,
@@ -119,6 +153,7 @@ impl Sidebar {
             root,
             list,
             search,
+            views,
             stack,
             words,
             scroller,
@@ -139,31 +174,54 @@ impl Sidebar {
         self.search.grab_focus();
     }
 
-    /// The title of a document. `None` if the document is not in the list.
-    pub fn title(&self, id: &DocumentId) -> Option<String> {
-        self.rows.borrow().get(id).map(|row| row.entry.title.clone())
+    /// A document as it is listed.
+    pub fn entry(&self, id: &DocumentId) -> Option<Entry> {
+        self.rows.borrow().get(id).map(|row| row.entry.clone())
     }
 
     /// Shows the documents that were changed last.
     pub fn show(&self, entries: Vec<Entry>, open: Option<&DocumentId>) {
+        self.offer_folders(&entries);
+        self.views.set_visible(entries.iter().any(|entry| entry.facts.role.is_some()));
         self.recent.replace(entries);
         self.draw(open);
     }
 
-    /// Shows the answer to a search, if the search field still has this text.
+    /// Changes only those entries of the choice that differ, so that the chosen one stays.
+    fn offer_folders(&self, entries: &[Entry]) {
+        let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
+        let mut folders = BTreeSet::new();
+        for folder in entries.iter().map(|entry| &entry.facts.folder).filter(|folder| !folder.is_empty()) {
+            folders.extend(folder.match_indices('/').map(|(at, _)| &folder[..at]).chain([folder.as_str()]));
+        }
+        let mut at = VIEWS.len() as u32;
+        while let Some(name) = names.string(at) {
+            if folders.remove(name.as_str()) || at == self.views.selected() {
+                at += 1
+            } else {
+                names.remove(at)
+            }
+        }
+        folders.into_iter().for_each(|folder| names.append(folder));
+    }
+
+    /// Shows the answer to a search, if the person still wants that.
     pub fn show_found(
         &self,
-        text: &str,
+        asked: Wanted,
         found: Result<Vec<Entry>, DirectoryError>,
         open: Option<&DocumentId>,
     ) {
-        if text != self.search.text().trim() {
+        if asked != wanted(&self.search, &self.views) {
             return;
         }
         match found {
             Ok(entries) => {
-                self.not_found.set_label(&format!("No document is called “{text}”."));
-                self.found.replace(entries);
+                self.not_found.set_label(&match asked.search.as_str() {
+                    "" => "There are no such documents.".to_owned(),
+                    words => format!("No document has “{words}”."),
+                });
+                self.found.replace((asked, entries));
                 self.draw(open);
             }
             Err(error) => self.not_found.set_label(&error.to_string()),
@@ -177,20 +235,23 @@ impl Sidebar {
             // The open document keeps its row, and so its title, after the search that found it.
             older.extend(open.and_then(|id| Some(self.rows.borrow().get(id)?.entry.clone())));
         }
-        if self.search.text().trim().is_empty() {
+        if self.found.borrow().0 != wanted(&self.search, &self.views) {
             self.found.take();
         }
-        older.extend(self.found.borrow().iter().cloned());
-        older.into_iter().chain(recent.iter().cloned()).map(|entry| (entry.id.clone(), entry)).collect()
+        let found = self.found.borrow();
+        older.iter().chain(&*recent).chain(&found.1).map(|entry| (entry.id.clone(), entry.clone())).collect()
     }
 
     /// Known rows stay, so that they keep the focus and their open menus.
     fn draw(&self, open: Option<&DocumentId>) {
         let entries = self.entries(open);
         let mut gone = std::mem::take(&mut *self.rows.borrow_mut());
+        let places: BTreeMap<_, _> =
+            self.found.borrow().1.iter().map(|entry| entry.id.clone()).zip(0..).collect();
         for entry in entries.into_values() {
-            let row = match gone.remove(&entry.id) {
-                Some(known) if known.entry.title == entry.title => Row { entry, ..known },
+            let mut row = match gone.remove(&entry.id) {
+                Some(known) if known.entry == entry => known,
+                Some(known) if known.entry.title == entry.title => described(Row { entry, ..known }),
                 Some(known) => {
                     // GTK 4.8 takes the name for assistive technologies only when a widget is made.
                     self.list.remove(&known.row);
@@ -198,6 +259,7 @@ impl Sidebar {
                 }
                 None => row(entry),
             };
+            row.found = places.get(&row.entry.id).copied();
             let is_new = row.row.parent().is_none();
             let widget = row.row.clone();
             self.rows.borrow_mut().insert(row.entry.id.clone(), row);
@@ -206,9 +268,10 @@ impl Sidebar {
             }
         }
         gone.values().for_each(|row| self.list.remove(&row.row));
+        self.list.invalidate_filter();
         self.list.invalidate_sort();
         let has_some = !self.rows.borrow().is_empty();
-        self.words.set_label(if has_some { "" } else { "No documents yet" });
+        self.words.set_label(if has_some { "" } else { NO_DOCUMENTS });
         self.stack.set_visible_child_name(if has_some { "list" } else { "words" });
         self.search.set_visible(has_some);
         self.select(open);
@@ -239,6 +302,71 @@ impl Sidebar {
     }
 }
 
+fn wanted(search: &gtk::SearchEntry, views: &gtk::DropDown) -> Wanted {
+    let view = VIEWS.get(views.selected() as usize).map(|(view, _)| *view);
+    let name = views.selected_item().and_downcast::<gtk::StringObject>().map(|name| name.string().into());
+    Wanted {
+        search: search.text().trim().to_owned(),
+        view: view.unwrap_or_default(),
+        folder: name.filter(|_| view.is_none()),
+    }
+}
+
+/// Sorts and hides rows. Titles are searched at once. The service finds the rest.
+fn arrange(
+    list: &gtk::ListBox,
+    rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
+    search: &gtk::SearchEntry,
+    views: &gtk::DropDown,
+) {
+    let (known, choice) = (Rc::clone(rows), views.clone());
+    list.set_sort_func(move |a, b| {
+        let known = known.borrow();
+        let is_by_time = VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == View::Recent);
+        let key =
+            |row| row_of(&known, row).map(|it| (it.found.filter(|_| is_by_time), &it.place, &it.entry.id));
+        key(a).cmp(&key(b)).into()
+    });
+    let (known, search, views) = (Rc::clone(rows), search.clone(), views.clone());
+    list.set_filter_func(move |row| {
+        let has_title =
+            |row: &Row| views.selected() == 0 && Search::new(&search.text()).finds(&row.entry.title);
+        row_of(&known.borrow(), row).is_none_or(|row| row.found.is_some() || has_title(row))
+    });
+}
+
+/// Writes the facts of a row, and makes its menu.
+fn described(row: Row) -> Row {
+    let (about, target) = (&row.entry.facts, row.entry.id.as_str().to_variant());
+    let words = match &about.excerpt {
+        _ if about.damaged => "Damaged on the server".to_owned(),
+        Some(excerpt) => excerpt.clone(),
+        None => facts(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
+    };
+    row.facts.set_label(&words);
+    row.facts.set_tooltip_text(Some(&words));
+    row.facts.set_visible(!words.is_empty());
+    let (menu, role) = (gio::Menu::new(), about.role.unwrap_or(Role::Admin));
+    for (words, action, is_offered) in [
+        (if about.starred { "Remove the _Star" } else { "_Star" }, "win.star", about.role.is_some()),
+        ("Make a _Copy…", "win.copy", about.role.is_some()),
+        ("_Move to a Folder…", "win.move", about.role >= Some(Role::Write)),
+        ("_Rename…", "win.rename", role >= Role::Write),
+        ("_Delete…", "win.delete", role == Role::Admin),
+    ] {
+        if is_offered {
+            let item = gio::MenuItem::new(Some(words), None);
+            item.set_action_and_target_value(Some(action), Some(&target));
+            menu.append_item(&item);
+        }
+    }
+    // A new menu would close the open one.
+    if !row.more.popover().is_some_and(|popover| popover.is_visible()) {
+        row.more.set_menu_model(Some(&menu));
+    }
+    row
+}
+
 /// Finds the document of a widget, whose name is the id.
 fn row_of<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
     rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
@@ -265,21 +393,20 @@ fn row(entry: Entry) -> Row {
         .hexpand(true)
         .ellipsize(pango::EllipsizeMode::End)
         .build();
-    let target = entry.id.as_str().to_variant();
-    let menu = gio::Menu::new();
-    for (words, action) in [("_Rename…", "win.rename"), ("_Delete…", "win.delete")] {
-        let item = gio::MenuItem::new(Some(words), None);
-        item.set_action_and_target_value(Some(action), Some(&target));
-        menu.append_item(&item);
-    }
-    let more = menu_button("Rename or delete");
+    let facts =
+        gtk::Label::builder().xalign(0.0).ellipsize(pango::EllipsizeMode::End).single_line_mode(true).build();
+    facts.set_css_classes(&["caption", "dim-label"]);
+    let lines =
+        gtk::Box::builder().orientation(gtk::Orientation::Vertical).valign(gtk::Align::Center).build();
+    lines.append(&label);
+    lines.append(&facts);
+    let more = menu_button("More about this document");
     more.set_icon_name("view-more-symbolic");
-    more.set_menu_model(Some(&menu));
     more.set_valign(gtk::Align::Center);
     more.set_css_classes(&["flat", "circular", "more"]);
     let content = gtk::Box::builder().spacing(10).css_classes(["document-row"]).build();
     content.append(&gtk::Image::from_icon_name(icon));
-    content.append(&label);
+    content.append(&lines);
     content.append(&more);
     let kind = match entry.kind {
         Kind::Text => "text",
@@ -296,5 +423,5 @@ fn row(entry: Entry) -> Row {
     ));
     row.add_controller(click);
     let place = entry.title.to_lowercase().into();
-    Row { row, entry, place }
+    described(Row { row, facts, more, entry, found: None, place })
 }

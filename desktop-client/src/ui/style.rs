@@ -29,7 +29,9 @@ popover .chosen { font-weight: bold; }
 .sheet-tabs { padding: 4px 6px; }
 .sheet-tabs button { min-height: 24px; padding: 2px 12px; }
 .sidebar-words { padding: 12px; }
+.sidebar-sign-in { margin: 12px; }
 .sidebar-search { margin: 6px 6px 0 6px; }
+.document-row { padding: 3px 0; }
 .document-row .more { opacity: 0; transition: opacity 120ms; }
 .document-row:hover .more, .document-row:focus-within .more, .document-row .more:checked { opacity: 1; }
 ";

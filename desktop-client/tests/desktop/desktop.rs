@@ -242,6 +242,13 @@ impl Window {
         self.wait_for(words, |sight| sight.says(words));
     }
 
+    /// Stops the window for some work, as a closed laptop does.
+    pub(crate) fn while_asleep(&self, work: impl FnOnce()) {
+        self.process.pause();
+        work();
+        self.process.resume();
+    }
+
     /// Asks the window's process for windows that it does not have.
     pub(crate) fn is_asked_for_gone_windows(&self) {
         Sight::ask_for_gone_windows(self.process.id(), &self.bus);

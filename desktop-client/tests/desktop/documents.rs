@@ -38,8 +38,8 @@ fn a_sheet_is_made_and_deleted_in_the_window() {
         window.wait_for("the new sheet", |sight| sight.lists("Untitled sheet, sheet"));
     }
     // The menu of the document in the list has the action: first its row, then the button in it, then the
-    // second item.
-    ana.presses(&["ctrl+k", "Return", "Tab", "space", "Down", "Return"]);
+    // last item.
+    ana.presses(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
     ana.wait_says("Delete “Untitled sheet”?");
     ana.presses(&["alt+d"]);
     for window in [&ana, &ben] {

@@ -36,3 +36,4 @@ mod snapshots;
 mod start;
 mod together;
 mod type_ahead;
+mod versions;

@@ -72,7 +72,7 @@ fn a_reader_changes_no_sheet() {
 fn a_link_without_a_right_says_why_before_anything_is_typed() {
     let desktop = Desktop::with_links("no-right");
     let expired = desktop.link("--document notes --role write --expires 1s");
-    let words = "The has expired or token is over: ask for a new one.";
+    let words = "This link or token has expired: ask for a new one.";
     let ana = desktop.open(&[&expired], "Ana");
     ana.wait_says(words);
     ana.types("typed");

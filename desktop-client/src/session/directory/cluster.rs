@@ -132,5 +132,5 @@ async fn until<T>(
 }
 
 fn entry(meta: Meta) -> Entry {
-    Entry { id: meta.id, kind: meta.kind, title: meta.title, modified_ms: meta.modified }
+    Entry { id: meta.id, kind: meta.kind, title: meta.title, facts: super::Facts::default() }
 }

@@ -2,22 +2,22 @@
 //!
 //! # Layout
 //!
-//! - [`service`]: by HTTP from the document service. [`links`]: links to a document.
+//! - [`service`]: by HTTP from the document service.
 //! - [`cluster`]: by RESP from the cluster's own keys.
 
+use hyper::Method;
 use rustidocs_document::Kind;
+use rustidocs_document::catalog::View;
 use rustidocs_document::people::Role;
 use serde::Deserialize;
+use serde_json::Value;
 use shared::names::DocumentId;
 
 use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
 use super::server::Server;
 
 pub mod cluster;
-pub mod links;
 pub mod service;
-
-pub use links::{Link, LinkRequest, Links};
 
 /// One document of the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,8 +28,37 @@ pub struct Entry {
     pub kind: Kind,
     /// Its title. A document without a title has its id here.
     pub title: String,
-    /// Time of the last change, Unix milliseconds; 0 if it is not known.
-    pub modified_ms: u64,
+    /// What else a service tells of it.
+    pub facts: Facts,
+}
+
+/// The facts about a document for one person. A cluster without a service tells none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct Facts {
+    /// The person's role in it.
+    pub role: Option<Role>,
+    /// Its folder, or nothing.
+    pub folder: String,
+    /// The name of the person who changed it last, or nothing.
+    pub changed_by: String,
+    /// True if the person has given it a star.
+    pub starred: bool,
+    /// Some words of it around one that was searched.
+    pub excerpt: Option<String>,
+    /// True if the cluster cannot read it.
+    pub damaged: bool,
+}
+
+/// A part of the list. The default is all of it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Wanted {
+    /// Words that title or content have. A cluster without a service looks only at these, and only in titles.
+    pub search: String,
+    /// The view.
+    pub view: View,
+    /// The folder.
+    pub folder: Option<String>,
 }
 
 /// Documents of the list, and what the person may do there.
@@ -97,18 +126,16 @@ impl Directory {
         }
     }
 
-    /// The documents whose titles have the letters of `search`. An empty search finds all.
+    /// The documents that are wanted.
     ///
     /// # Errors
     /// The server cannot be reached, or refuses.
-    pub async fn list(&self, search: &str) -> Result<Listing, DirectoryError> {
-        let deadline = if search.is_empty() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
-        let mut listing = match self {
-            Directory::Service(service) => service.list(search, deadline).await?,
-            Directory::Cluster(cluster) => cluster.list(search, deadline).await?,
-        };
-        listing.entries.sort_by(|a, b| b.modified_ms.cmp(&a.modified_ms).then_with(|| a.id.cmp(&b.id)));
-        Ok(listing)
+    pub async fn list(&self, wanted: &Wanted) -> Result<Listing, DirectoryError> {
+        let deadline = if *wanted == Wanted::default() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
+        match self {
+            Directory::Service(service) => service.list(wanted, deadline).await,
+            Directory::Cluster(cluster) => cluster.list(&wanted.search, deadline).await,
+        }
     }
 
     /// Creates a document, and returns its id and kind. A document that exists already stays as it is. Then
@@ -156,17 +183,22 @@ impl Directory {
         }
     }
 
-    /// Carries out a request about the links to a document. Returns all links after it.
+    /// Sends any request to the service. Returns the JSON of its answer.
     ///
     /// # Errors
     ///
     /// [`DirectoryError::Refused`] without a document service. [`DirectoryError::Unreachable`] if the server
     /// cannot be reached. Otherwise the reason why the request was refused, such as a missing right.
-    pub async fn links(&self, id: &DocumentId, request: LinkRequest) -> Result<Links, DirectoryError> {
+    pub async fn call(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, DirectoryError> {
         match self {
-            Directory::Service(service) => service.links(id, request).await,
+            Directory::Service(service) => service.call(method, path, body).await,
             Directory::Cluster(_) => {
-                Err(DirectoryError::Refused("Links need a document service.".to_owned()))
+                Err(DirectoryError::Refused("This needs a document service.".to_owned()))
             }
         }
     }
@@ -192,8 +224,8 @@ struct Meta {
     kind: String,
     #[serde(default)]
     title: String,
-    #[serde(default)]
-    modified: u64,
+    #[serde(flatten)]
+    facts: Facts,
 }
 
 impl Meta {
@@ -202,6 +234,6 @@ impl Meta {
         let id: DocumentId = self.id.parse().ok()?;
         let kind = self.kind.parse().ok()?;
         let title = if self.title.trim().is_empty() { id.to_string() } else { self.title };
-        Some(Entry { id, kind, title, modified_ms: self.modified })
+        Some(Entry { id, kind, title, facts: self.facts })
     }
 }

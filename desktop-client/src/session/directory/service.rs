@@ -15,13 +15,14 @@ use shared::rt::net::TcpStream;
 use shared::rt::task;
 use shared::rt::time::{Duration, timeout};
 
-use super::{DirectoryError, Entry, Listing, Meta};
+use super::{DirectoryError, Entry, Listing, Meta, Wanted};
 use crate::session::connect::{NoConnection, connect};
 use crate::session::limits::{
     CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX,
+    SEARCH_DEADLINE,
 };
 use crate::session::notice::sentence;
-use crate::session::server::{Token, origin};
+use crate::session::server::Token;
 use crate::session::url::path_segment;
 
 const DOCUMENTS: &str = "/documents";
@@ -36,7 +37,7 @@ pub struct ServiceDirectory {
 }
 
 /// Status and JSON of an answer. The JSON is `Null` if there is none.
-pub(super) type Answer = (StatusCode, Value);
+type Answer = (StatusCode, Value);
 
 /// The answer about the list of documents. Fields of other versions are ignored.
 #[derive(Debug, Deserialize)]
@@ -57,13 +58,24 @@ impl ServiceDirectory {
         ServiceDirectory { authority, prefix, encryption, token }
     }
 
-    /// The beginning of the addresses of pages, as browsers write it.
-    pub(super) fn root(&self) -> String {
-        origin(&self.authority, self.encryption.is_some()) + &self.prefix
+    /// The service says in words what is wrong with such a request.
+    pub(super) async fn call(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, DirectoryError> {
+        let (status, value) = self.exchange(method, path, body, SEARCH_DEADLINE).await?;
+        match value["error"].as_str() {
+            Some(words) if !matches!(status.as_u16(), 200..300 | 401 | 403) => Err(refused(&sentence(words))),
+            _ => done((status, value)),
+        }
     }
 
-    pub(super) async fn list(&self, search: &str, deadline: Duration) -> Result<Listing, DirectoryError> {
-        let path = format!("{DOCUMENTS}?search={}", path_segment(search));
+    pub(super) async fn list(&self, wanted: &Wanted, deadline: Duration) -> Result<Listing, DirectoryError> {
+        let (search, view) = (path_segment(&wanted.search), json!(wanted.view));
+        let mut path = format!("{DOCUMENTS}?search={search}&view={}", view.as_str().unwrap_or_default());
+        path.extend(wanted.folder.as_deref().map(|folder| format!("&folder={}", path_segment(folder))));
         let answer = self.exchange(Method::GET, &path, None, deadline).await?;
         if answer.0 == StatusCode::NOT_FOUND {
             return Err(refused("There is no document service at this address."));
@@ -105,7 +117,7 @@ impl ServiceDirectory {
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
-        let answer = self.request(Method::DELETE, &path(id), None).await?;
+        let answer = self.exchange(Method::DELETE, &path(id), None, SEARCH_DEADLINE).await?;
         if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { done(answer).map(drop) }
     }
 
@@ -117,7 +129,7 @@ impl ServiceDirectory {
         }
     }
 
-    pub(super) async fn request(
+    async fn request(
         &self,
         method: Method,
         path: &str,
@@ -195,12 +207,12 @@ fn path(id: &DocumentId) -> String {
     format!("{DOCUMENTS}/{}", path_segment(id.as_str()))
 }
 
-pub(super) fn refused(words: &str) -> DirectoryError {
+fn refused(words: &str) -> DirectoryError {
     DirectoryError::Refused(words.to_owned())
 }
 
 /// Returns the JSON of a successful answer.
-pub(super) fn done((status, value): Answer) -> Result<Value, DirectoryError> {
+fn done((status, value): Answer) -> Result<Value, DirectoryError> {
     if status.is_success() {
         return Ok(value);
     }

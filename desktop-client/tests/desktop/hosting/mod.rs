@@ -38,6 +38,17 @@ fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() 
     let mut team = Team::new(servers.address(8080));
     let text = team.works(&first_link, &servers.run(&invite));
 
+    let written = "Still Ana Cleo Ben offline";
+    text.while_asleep(|| {
+        team.pages.ask("guestDestroys", json!({}));
+        team.pages.ask("ownerMends", json!({ "text": written, "cells": { "C1": "56", "C2": "offline" } }));
+    });
+    text.presses(&["ctrl+End"]);
+    text.types("!");
+    text.wait_text(&format!("{written}!"));
+    team.pages.ask("show", json!({ "text": format!("{written}!"), "cells": {} }));
+    assert_eq!(team.pages.ask("faults", json!({})), json!([]));
+
     team.pages.ask("pasteSlowly", json!({}));
     text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
     team.pages.ask("stayedConnected", json!({}));

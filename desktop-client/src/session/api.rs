@@ -1,0 +1,76 @@
+//! Requests of dialogs to the document service: versions, trash, links and members.
+
+use hyper::Method;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tokio::sync::{mpsc, oneshot};
+
+use super::worker::Command;
+use super::{DirectoryError, SendError, send};
+
+/// Sends requests through the session's thread. Its futures need no runtime, so the window can await them.
+#[derive(Debug, Clone)]
+pub struct Api(pub(super) mpsc::Sender<Command>);
+
+/// A request on its way.
+#[derive(Debug)]
+pub(super) struct Call {
+    pub(super) method: Method,
+    pub(super) path: String,
+    pub(super) body: Option<Value>,
+    pub(super) answer: oneshot::Sender<Result<Value, DirectoryError>>,
+}
+
+impl Api {
+    /// Returns the JSON at a path.
+    ///
+    /// # Errors
+    ///
+    /// As [`Api::call`].
+    pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, DirectoryError> {
+        self.call(Method::GET, path, Value::Null).await
+    }
+
+    /// Returns one field of the JSON at a path.
+    ///
+    /// # Errors
+    ///
+    /// As [`Api::call`].
+    pub async fn field<T: DeserializeOwned>(&self, path: &str, field: &str) -> Result<T, DirectoryError> {
+        read(self.get::<Value>(path).await?.get_mut(field).map(Value::take).unwrap_or_default())
+    }
+
+    /// Sends a request, without a body if that is `Null`. After a change, the list of documents is read
+    /// again.
+    ///
+    /// # Errors
+    ///
+    /// There is no document service, it cannot be reached, it refuses, or its answer has another shape.
+    pub async fn call<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Value,
+    ) -> Result<T, DirectoryError> {
+        let unsent = |error: SendError| DirectoryError::Refused(error.to_string());
+        let (answer, answered) = oneshot::channel();
+        let call =
+            Call { method, path: path.to_owned(), body: Some(body).filter(|body| !body.is_null()), answer };
+        send(&self.0, Command::Call(call)).map_err(unsent)?;
+        read(answered.await.map_err(|_| unsent(SendError::Ended))??)
+    }
+
+    /// Sends a request whose answer says nothing more than that it is done.
+    ///
+    /// # Errors
+    ///
+    /// As [`Api::call`].
+    pub async fn change(&self, method: Method, path: &str, body: Value) -> Result<(), DirectoryError> {
+        self.call::<Value>(method, path, body).await.map(drop)
+    }
+}
+
+fn read<T: DeserializeOwned>(json: Value) -> Result<T, DirectoryError> {
+    serde_json::from_value(json)
+        .map_err(|_| DirectoryError::Refused("The server’s answer cannot be read.".to_owned()))
+}

@@ -1,0 +1,244 @@
+//! The versions of a document: look at them, name one, restore one, and take back the edits of one author.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::rc::Rc;
+
+use adw::prelude::*;
+use gtk::glib;
+use hyper::Method;
+use relm4::{adw, gtk};
+use rustidocs_document::history::shapes::{Changes, Contributor, Reason, Version, VersionList};
+use rustidocs_document::people::Author;
+use serde_json::{Value, json};
+use shared::names::DocumentId;
+use shared::rt::time::now_ms;
+
+use super::named::named;
+use super::panel::{Outcome, Panel, at_minute, facts, local_time, name_of, row};
+use super::{changes, dialogs};
+use crate::session::url::path_segment;
+use crate::session::{Api, DirectoryError};
+
+/// Seconds for which a restore offers to be undone. After that, the version before it is in the list.
+const UNDO_S: u32 = 30;
+
+struct History {
+    /// The path of the document.
+    path: String,
+    /// The current version, and then a row for each of `versions`.
+    list: gtk::ListBox,
+    legend: gtk::FlowBox,
+    view: gtk::TextView,
+    restore: OnceCell<gtk::Button>,
+    older: OnceCell<gtk::Button>,
+    versions: RefCell<Vec<Version>>,
+    shows_authors: Cell<bool>,
+    /// Number of the last request for changes. The answer to an earlier one is dropped.
+    asked: Cell<u64>,
+}
+
+/// Opens the dialog.
+pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str) {
+    let (list, view): (gtk::ListBox, _) = (named("Versions"), changes::view());
+    list.add_css_class("navigation-sidebar");
+    let legend =
+        gtk::FlowBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["toolbar"]).build();
+    let column =
+        |width| gtk::Box::builder().orientation(gtk::Orientation::Vertical).width_request(width).build();
+    let (left, right, content) = (column(250), column(300), gtk::Box::default());
+    left.append(
+        &gtk::ScrolledWindow::builder()
+            .child(&list)
+            .hscrollbar_policy(gtk::PolicyType::Never)
+            .vexpand(true)
+            .build(),
+    );
+    left.set_hexpand(false);
+    right.append(&legend);
+    right.append(&gtk::ScrolledWindow::builder().child(&view).hexpand(true).vexpand(true).build());
+    content.append(&left);
+    content.append(&gtk::Separator::new(gtk::Orientation::Vertical));
+    content.append(&right);
+    let parts = History {
+        path: format!("/documents/{}", path_segment(id.as_str())),
+        list,
+        legend,
+        view,
+        restore: OnceCell::new(),
+        older: OnceCell::new(),
+        versions: RefCell::default(),
+        shows_authors: Cell::new(false),
+        asked: Cell::new(0),
+    };
+    let panel = Panel::open(around, &format!("History of “{title}”"), (1000, 640), &content, parts);
+    let modes = [(false, "Changes"), (true, "Who wrote what")];
+    panel.header.pack_start(&panel.choice("View", (&modes, &false), async |panel, shows_authors| {
+        panel.parts.shows_authors.set(shows_authors);
+        panel.show().await.map(drop)
+    }));
+    panel.header.pack_start(&panel.button("Name Current…", "Name the current version", async |panel| {
+        let asked = dialogs::ask(&panel.window, ["Name the Current Version", "", "Name", "_Save"], "");
+        let Some(name) = asked.await else { return Ok(()) };
+        panel
+            .api
+            .change(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
+            .await?;
+        panel.read().await
+    }));
+    let restore = panel.button("Restore", "Restore this version", async |panel| {
+        panel.go_back(&format!("versions/{}/restore", panel.id_at(panel.place())), Value::Null).await
+    });
+    restore.add_css_class("suggested-action");
+    restore.set_sensitive(false);
+    panel.header.pack_end(panel.parts.restore.get_or_init(|| restore));
+    let older = panel.button("Show Older Ones", "Show older ones", async |panel| panel.read_older().await);
+    older.set_visible(false);
+    left.append(panel.parts.older.get_or_init(|| older));
+    let weak = Rc::downgrade(&panel);
+    panel.parts.list.connect_row_activated(move |_, _| {
+        if let Some(panel) = weak.upgrade() {
+            panel.run(async |panel| panel.show().await.map(drop));
+        }
+    });
+    panel.run(async |panel| panel.read().await);
+}
+
+impl Panel<History> {
+    /// Reads the newest versions, and shows the last change.
+    async fn read(self: &Rc<Self>) -> Outcome {
+        let History { list, versions, shows_authors, .. } = &self.parts;
+        versions.take();
+        while let Some(row) = list.row_at_index(0) {
+            list.remove(&row);
+        }
+        self.add_row("Current version", "");
+        self.read_older().await?;
+        list.select_row(list.row_at_index(0).as_ref());
+        if !self.show().await? && !shows_authors.get() && self.place() == 0 && !versions.borrow().is_empty() {
+            list.select_row(list.row_at_index(1).as_ref());
+            self.show().await?;
+        }
+        Ok(())
+    }
+
+    async fn read_older(&self) -> Outcome {
+        let last = || {
+            self.parts.versions.borrow().last().map(|last| format!("?before={}", last.id)).unwrap_or_default()
+        };
+        let query = last();
+        let VersionList { versions, more } =
+            self.api.get(&format!("{}/versions{query}", self.parts.path)).await?;
+        if query != last() {
+            return Ok(());
+        }
+        for version in &versions {
+            let (time, authors) =
+                (at_minute(version.time), version.authors.iter().map(name_of).collect::<Vec<_>>());
+            let reason = match version.reason {
+                Reason::Start => "First version",
+                Reason::Time => "",
+                Reason::BeforeDeletion => "Before a large change",
+                Reason::BeforeImport => "Before an import",
+                Reason::BeforeRestore => "Before a restore",
+                Reason::Named => &time,
+            };
+            self.add_row(version.name.as_deref().unwrap_or(&time), &facts(&[reason, &authors.join(", ")]));
+        }
+        self.parts.versions.borrow_mut().extend(versions);
+        self.parts.older.get().inspect(|older| older.set_visible(more));
+        Ok(())
+    }
+
+    fn add_row(&self, title: &str, facts: &str) {
+        let row = row(title, facts, []);
+        row.set_activatable(true);
+        self.parts.list.append(&row);
+    }
+
+    /// The place of the chosen row.
+    fn place(&self) -> usize {
+        self.parts.list.selected_row().and_then(|row| row.index().try_into().ok()).unwrap_or(0)
+    }
+
+    fn id_at(&self, place: usize) -> String {
+        let versions = self.parts.versions.borrow();
+        place
+            .checked_sub(1)
+            .and_then(|at| versions.get(at))
+            .map_or("current", |version| &version.id)
+            .to_owned()
+    }
+
+    /// Shows the chosen version. Returns false if it has no changes.
+    async fn show(self: &Rc<Self>) -> Result<bool, DirectoryError> {
+        let History { path, legend, view, restore, older, versions, shows_authors, asked, .. } = &self.parts;
+        let (place, number) = (self.place(), asked.get() + 1);
+        asked.set(number);
+        restore.get().inspect(|restore| restore.set_sensitive(false));
+        changes::show(view, &Changes::default());
+        if place == versions.borrow().len() && older.get().is_some_and(WidgetExt::is_visible) {
+            self.read_older().await?;
+        }
+        let before = versions.borrow().get(place).filter(|_| !shows_authors.get()).cloned();
+        let since = before.as_ref().map(|before| format!("?since={}", before.id)).unwrap_or_default();
+        let changes: Changes =
+            self.api.get(&format!("{path}/versions/{}/changes{since}", self.id_at(place))).await?;
+        if asked.get() != number {
+            return Ok(true);
+        }
+        restore.get().inspect(|restore| restore.set_sensitive(place > 0));
+        changes::show(view, &changes);
+        while let Some(child) = legend.child_at_index(0) {
+            legend.remove(&child);
+        }
+        let since = before
+            .map_or_else(|| local_time(now_ms(), "%F 00:00:00"), |before| local_time(before.time, "%F %T"));
+        changes.authors.iter().for_each(|by| legend.append(&self.author_button(by, since.clone())));
+        Ok(changes::has_any(&changes))
+    }
+
+    fn author_button(
+        self: &Rc<Self>,
+        Contributor { author, color }: &Contributor,
+        since: String,
+    ) -> gtk::Button {
+        let (by, question) = (author.clone(), format!("Take back the edits of {}", name_of(author)));
+        let button = self.button("", &question.clone(), async move |panel| {
+            let hint = "All their edits since this time go. The work of all others stays. A link counts as one author.";
+            let Some(time) = dialogs::ask(&panel.window, [&question, hint, "Time", "_Take Back"], &since).await else {
+                return Ok(());
+            };
+            let read = |time: &str| glib::DateTime::from_iso8601(time, Some(&glib::TimeZone::local()));
+            let time = read(&time).or_else(|_| read(&format!("{time}:00")));
+            let time = time.map_err(|_| DirectoryError::Refused(format!("A time is written like {since}.")))?;
+            panel.go_back("revert", json!({ "author": by, "since": time.to_unix() * 1_000 })).await
+        });
+        let [color, name] = [color, name_of(author)].map(glib::markup_escape_text);
+        let offer =
+            if *author == Author::default() { "" } else { "<span alpha='60%'> · Take back…</span>" };
+        let words = format!("<span color='{color}'>●</span> {name}{offer}");
+        button.set_child(Some(&gtk::Label::builder().use_markup(true).label(words).build()));
+        button.set_sensitive(!offer.is_empty());
+        button.set_halign(gtk::Align::Start);
+        button
+    }
+
+    /// Restores or takes back, and offers to undo that.
+    async fn go_back(self: &Rc<Self>, part: &str, body: Value) -> Outcome {
+        let answer: Value = self.api.call(Method::POST, &format!("{}/{part}", self.parts.path), body).await?;
+        self.tell(answer["undo"].as_str());
+        self.read().await
+    }
+
+    fn tell(self: &Rc<Self>, undo: Option<&str>) {
+        let Some(undo) = undo else {
+            return self.toasts.add_toast(adw::Toast::new("There was nothing to change."));
+        };
+        let toast = adw::Toast::builder().title("The document was changed for everybody.").timeout(UNDO_S);
+        let toast = toast.priority(adw::ToastPriority::High).button_label("Undo").build();
+        let part = format!("versions/{undo}/restore");
+        let undo = self.action(async move |panel| Box::pin(panel.go_back(&part, Value::Null)).await);
+        toast.connect_button_clicked(move |_| undo());
+        self.toasts.add_toast(toast);
+    }
+}

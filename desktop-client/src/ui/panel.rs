@@ -1,0 +1,219 @@
+//! Dialogs that stay open while they send requests, and the parts that they share.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+
+use adw::prelude::*;
+use gtk::glib;
+use relm4::{adw, gtk};
+use rustidocs_document::people::Author;
+
+use super::named::{icon_button, named};
+use crate::session::{Api, DirectoryError};
+
+/// The end of some requests. An error is shown to the person.
+pub type Outcome = Result<(), DirectoryError>;
+
+/// An open dialog with its own `parts`. It lives until its window closes: handlers have only weak references.
+pub struct Panel<T> {
+    /// Its window.
+    pub window: adw::Window,
+    /// Its header.
+    pub header: adw::HeaderBar,
+    /// The place of its notices.
+    pub toasts: adw::ToastOverlay,
+    /// The service.
+    pub api: Api,
+    /// Its widgets and its state.
+    pub parts: T,
+}
+
+impl<T: 'static> Panel<T> {
+    /// Opens a dialog of this width and height, pixels.
+    pub fn open(
+        (parent, api): (&adw::ApplicationWindow, Api),
+        title: &str,
+        (width, height): (i32, i32),
+        content: &impl IsA<gtk::Widget>,
+        parts: T,
+    ) -> Rc<Panel<T>> {
+        let (header, toasts) = (adw::HeaderBar::new(), adw::ToastOverlay::new());
+        toasts.set_child(Some(content));
+        toasts.set_vexpand(true);
+        let column = gtk::Box::new(gtk::Orientation::Vertical, 0);
+        column.append(&header);
+        column.append(&toasts);
+        let window =
+            adw::Window::builder().transient_for(parent).modal(true).title(title).content(&column).build();
+        window.set_default_size(width, height);
+        let keys = gtk::ShortcutController::new();
+        let close = gtk::NamedAction::new("window.close");
+        keys.add_shortcut(gtk::Shortcut::new(gtk::ShortcutTrigger::parse_string("Escape"), Some(close)));
+        window.add_controller(keys);
+        let panel = Rc::new(Panel { window, header, toasts, api, parts });
+        let alive = Cell::new(Some(Rc::clone(&panel)));
+        panel.window.connect_close_request(move |_| {
+            alive.take();
+            glib::Propagation::Proceed
+        });
+        panel.window.present();
+        panel
+    }
+
+    /// Begins some work.
+    pub fn run(self: &Rc<Self>, work: impl AsyncFnOnce(&Rc<Self>) -> Outcome + 'static) {
+        let panel = Rc::clone(self);
+        relm4::spawn_local(async move {
+            if let Err(error) = work(&panel).await {
+                panel.toasts.add_toast(adw::Toast::new(&glib::markup_escape_text(&error.to_string())));
+            }
+        });
+    }
+
+    /// Returns a function that begins the work, unless that is still running.
+    pub fn action<W: AsyncFn(&Rc<Self>) -> Outcome + 'static>(self: &Rc<Self>, work: W) -> Box<dyn Fn()> {
+        let (panel, work) = (Rc::downgrade(self), Rc::new(work));
+        Box::new(move || {
+            if let Some(panel) = panel.upgrade().filter(|_| Rc::strong_count(&work) == 1) {
+                let work = Rc::clone(&work);
+                panel.run(async move |panel| work(panel).await);
+            }
+        })
+    }
+
+    /// Makes a button. Screen readers call it `name`.
+    pub fn button(
+        self: &Rc<Self>,
+        label: &str,
+        name: &str,
+        work: impl AsyncFn(&Rc<Self>) -> Outcome + 'static,
+    ) -> gtk::Button {
+        let (button, action): (gtk::Button, _) = (named(name), self.action(work));
+        // A label of the button itself would replace its name.
+        button.set_child(Some(&gtk::Label::new(Some(label))));
+        button.add_css_class("text-button");
+        button.set_valign(gtk::Align::Center);
+        button.connect_clicked(move |_| action());
+        button
+    }
+
+    /// Makes a choice that shows `value` at first.
+    pub fn choice<V: Clone + PartialEq + 'static>(
+        self: &Rc<Self>,
+        name: &str,
+        (choices, value): (&[(V, &str)], &V),
+        work: impl AsyncFn(&Rc<Self>, V) -> Outcome + 'static,
+    ) -> gtk::DropDown {
+        let choice: gtk::DropDown = named(name);
+        choice.set_model(Some(&gtk::StringList::new(&choices.iter().map(|it| it.1).collect::<Vec<_>>())));
+        choice.set_selected(
+            choices.iter().position(|it| it.0 == *value).and_then(|at| at.try_into().ok()).unwrap_or(0),
+        );
+        choice.set_valign(gtk::Align::Center);
+        let values: Vec<V> = choices.iter().map(|it| it.0.clone()).collect();
+        let (panel, work) = (Rc::downgrade(self), Rc::new(work));
+        choice.connect_selected_notify(move |choice| {
+            if let Some((panel, value)) = panel.upgrade().zip(values.get(choice.selected() as usize).cloned())
+            {
+                let work = Rc::clone(&work);
+                panel.run(async move |panel| work(panel, value).await);
+            }
+        });
+        choice
+    }
+}
+
+/// A group whose rows are replaced together. It is hidden while it has none.
+pub struct Rows(pub adw::PreferencesGroup, RefCell<Vec<adw::ActionRow>>);
+
+impl Rows {
+    /// Adds an empty group to a page.
+    pub fn on(page: &adw::PreferencesPage, title: &str) -> Rows {
+        let group = adw::PreferencesGroup::builder().title(title).visible(false).build();
+        page.add(&group);
+        Rows(group, RefCell::default())
+    }
+
+    /// Replaces the rows.
+    pub fn set(&self, rows: impl IntoIterator<Item = adw::ActionRow>) {
+        self.1.take().iter().for_each(|row| self.0.remove(row));
+        self.0.set_visible(false);
+        self.extend(rows);
+    }
+
+    /// Adds rows at the end.
+    pub fn extend(&self, rows: impl IntoIterator<Item = adw::ActionRow>) {
+        for row in rows {
+            self.0.add(&row);
+            self.0.set_visible(true);
+            self.1.borrow_mut().push(row);
+        }
+    }
+
+    /// Shows an address or a token, with a button that copies it.
+    pub fn show_to_copy(&self, title: &str, text: String, hint: &str) {
+        let copy = icon_button("edit-copy-symbolic", "Copy");
+        copy.set_valign(gtk::Align::Center);
+        copy.add_css_class("flat");
+        let row = row(title, &text, [copy.clone().upcast()]);
+        row.set_subtitle_lines(1);
+        copy.connect_clicked(move |copy| {
+            copy.clipboard().set_text(&text);
+            copy.set_icon_name("object-select-symbolic");
+        });
+        self.0.set_description(Some(hint));
+        self.set([row]);
+    }
+}
+
+/// Makes a row with controls at its end.
+pub fn row(title: &str, facts: &str, controls: impl IntoIterator<Item = gtk::Widget>) -> adw::ActionRow {
+    // In a builder, the title may be read as markup before `use_markup` is set.
+    let row = adw::ActionRow::builder().use_markup(false).build();
+    row.set_title(title);
+    row.set_subtitle(facts);
+    controls.into_iter().for_each(|control| row.add_suffix(&control));
+    row
+}
+
+/// Makes a row of a form that chooses among these words. [`chosen`] reads it.
+pub fn choice_row<T>(title: &str, choices: &[(T, &str)]) -> adw::ComboRow {
+    let words = gtk::StringList::new(&choices.iter().map(|it| it.1).collect::<Vec<_>>());
+    adw::ComboRow::builder().title(title).model(&words).build()
+}
+
+/// Returns the value that a row of a form shows.
+pub fn chosen<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T {
+    choices.get(row.selected() as usize).unwrap_or(&choices[0]).0
+}
+
+/// Returns the words for a value.
+pub fn words<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
+    choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, words)| words)
+}
+
+/// Returns the text of a row of a form, unless it is empty.
+pub fn entered(row: &adw::EntryRow) -> Option<String> {
+    Some(row.text().trim().to_owned()).filter(|text| !text.is_empty())
+}
+
+/// Joins the facts that are not empty.
+pub fn facts(facts: &[&str]) -> String {
+    facts.iter().copied().filter(|fact| !fact.is_empty()).collect::<Vec<_>>().join(" · ")
+}
+
+/// Writes Unix milliseconds as local time, in a format of `g_date_time_format`.
+pub fn local_time(ms: u64, format: &str) -> String {
+    let time = glib::DateTime::from_unix_local((ms / 1_000).cast_signed());
+    time.and_then(|time| time.format(format)).map(String::from).unwrap_or_default()
+}
+
+/// Writes Unix milliseconds with day and minute.
+pub fn at_minute(ms: u64) -> String {
+    local_time(ms, "%-d %b %Y, %R")
+}
+
+/// Returns the name under which an author is shown.
+pub fn name_of(author: &Author) -> &str {
+    author.name.as_deref().unwrap_or(if author.link.is_some() { "Someone with a link" } else { "Someone" })
+}
