@@ -18,11 +18,12 @@ use crate::tidy::texts;
 const PO: &str = "desktop-client/po";
 
 /// Code whose messages the window shows.
-const CODE: [&str; 6] = [
+const CODE: [&str; 7] = [
     "desktop-client/src",
     "shared/calc/src",
     "shared/editor/src",
     "shared/files/src",
+    "shared/markdown/src",
     "shared/sheet/src",
     "shared/src/rt/tls",
 ];

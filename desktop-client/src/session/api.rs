@@ -1,5 +1,6 @@
-//! Requests of dialogs to the document service: versions, trash, links and members.
+//! Requests of pages and dialogs to the document service: pictures, versions, trash, links and members.
 
+use bytes::Bytes;
 use hyper::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -18,8 +19,20 @@ pub struct Api(pub(super) mpsc::Sender<Command>);
 pub(super) struct Call {
     pub(super) method: Method,
     pub(super) path: String,
-    pub(super) body: Option<Value>,
-    pub(super) answer: oneshot::Sender<Result<Value, DirectoryError>>,
+    pub(super) body: Body,
+    pub(super) answer: oneshot::Sender<Result<Bytes, DirectoryError>>,
+}
+
+/// The body of a request.
+#[derive(Debug, Clone, Default)]
+pub enum Body {
+    /// There is none.
+    #[default]
+    Empty,
+    /// JSON.
+    Json(Value),
+    /// The bytes of a file.
+    File(Bytes),
 }
 
 impl Api {
@@ -53,12 +66,20 @@ impl Api {
         path: &str,
         body: Value,
     ) -> Result<T, DirectoryError> {
+        let body = if body.is_null() { Body::Empty } else { Body::Json(body) };
+        read(serde_json::from_slice(&self.bytes(method, path, body).await?).unwrap_or_default())
+    }
+
+    /// Sends a request, and returns the bytes of its answer.
+    ///
+    /// # Errors
+    ///
+    /// There is no document service, it cannot be reached, or it refuses.
+    pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let unsent = |error: SendError| DirectoryError::Refused(error.to_string());
         let (answer, answered) = oneshot::channel();
-        let call =
-            Call { method, path: path.to_owned(), body: Some(body).filter(|body| !body.is_null()), answer };
-        send(&self.0, Command::Call(call)).map_err(unsent)?;
-        read(answered.await.map_err(|_| unsent(SendError::Ended))??)
+        send(&self.0, Command::Call(Call { method, path: path.to_owned(), body, answer })).map_err(unsent)?;
+        answered.await.map_err(|_| unsent(SendError::Ended))?
     }
 
     /// Sends a request whose answer says nothing more than that it is done.

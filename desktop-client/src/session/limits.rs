@@ -80,6 +80,9 @@ pub const LINK_CLOSE_DEADLINE: Duration = Duration::from_millis(300);
 /// Longest wait for an answer about the list of documents, and for each further part of it.
 pub const DIRECTORY_DEADLINE: Duration = Duration::from_secs(5);
 
+/// Longest time to send a file, until its answer begins. The service gives up before.
+pub const FILE_DEADLINE: Duration = Duration::from_secs(150);
+
 /// Longest wait for a search, which may read every title.
 pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 

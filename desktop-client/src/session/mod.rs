@@ -53,7 +53,7 @@ pub mod testing;
 pub mod url;
 mod worker;
 
-pub use api::Api;
+pub use api::{Api, Body};
 use directory::Directory;
 pub use directory::{DirectoryError, DirectoryRequest, Entry, Listing, Wanted};
 use journal::Folder;
@@ -196,6 +196,11 @@ impl Session {
 }
 
 impl DocumentHandle {
+    /// Returns the way to send requests to the document service.
+    pub fn api(&self) -> Api {
+        Api(self.commands.clone())
+    }
+
     /// Hands over an edit of the page: one Yjs v1 update.
     ///
     /// # Errors

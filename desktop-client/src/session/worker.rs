@@ -167,7 +167,7 @@ impl Worker {
         let wanted = self.search.clone();
         task::spawn(async move {
             let is_change = !method.is_safe();
-            let _ = answer.send(directory.call(method, &path, body.as_ref()).await);
+            let _ = answer.send(directory.call(method, &path, body).await);
             if is_change {
                 list(&directory, &mailbox, wanted).await;
             }

@@ -11,10 +11,12 @@
 //! - [`keeping`]: what a save adds. `upload`: moves it to the store.
 //! - [`timeline`]: all parts of one document, wherever they are. [`versions`]: the positions that are listed.
 //! - [`trash`]: deleted documents. [`erasing`]: their last traces.
+//! - `pictures`: the pictures of a text. They lie in the folder of its history, and share its fate.
 
 pub mod erasing;
 pub mod keeping;
 mod part;
+mod pictures;
 pub mod store;
 pub mod timeline;
 pub mod trash;

@@ -8,6 +8,7 @@
 //! - [`documents`]: create, list, read, rename, delete.
 //! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]:
 //!   `/documents/{ID}/events`.
+//! - `pictures`: `/documents/{ID}/pictures`.
 //! - `versions`: `/documents/{ID}/versions`. [`trash`]: `/trash`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
@@ -33,6 +34,7 @@ pub mod members;
 pub mod openapi;
 pub mod origin;
 pub mod page;
+mod pictures;
 pub mod programs;
 pub mod query;
 pub mod roots;

@@ -1,5 +1,5 @@
 //! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: programs read and write. The
-//! requests for `…/events` and `…/versions` are handed on.
+//! requests for `…/events`, `…/pictures` and `…/versions` are handed on.
 //!
 //! The id in `/documents/{*id}` may have slashes, so the router cannot tell these addresses from it. They are
 //! taken out before, and a slash in their id is `%2F`.
@@ -26,6 +26,7 @@ use utoipa::IntoParams;
 
 use super::documents::DocumentPath;
 use super::files::{Binary, NOT_KEPT};
+use super::pictures::{self, PicturePath};
 use super::versions::{self, VersionPath};
 use super::{Caller, HttpError, events};
 use crate::auth::Role;
@@ -44,6 +45,9 @@ enum Resource<'a> {
     Edits,
     Content,
     Events,
+    Pictures,
+    /// With its name.
+    Picture(&'a str),
     Versions,
     /// With the id of the version.
     Version(&'a str),
@@ -151,6 +155,7 @@ pub(super) fn is_content(path: &str) -> bool {
         Some((
             _,
             Resource::Content
+                | Resource::Pictures
                 | Resource::Version(_)
                 | Resource::Restore(_)
                 | Resource::Changes(_)
@@ -166,6 +171,8 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "edits" => Resource::Edits,
         "content" => Resource::Content,
         "events" => Resource::Events,
+        "pictures" => Resource::Pictures,
+        _ if let Some(name) = rest.strip_prefix("pictures/") => Resource::Picture(name),
         "versions" => Resource::Versions,
         "revert" => Resource::Revert,
         _ if let Some(version) = rest.strip_prefix("versions/") => match version.split_once('/') {
@@ -183,8 +190,12 @@ impl Resource<'_> {
     fn methods(self) -> &'static str {
         match self {
             Resource::Values(_) | Resource::Content => "GET, HEAD, PUT",
-            Resource::Rows | Resource::Edits | Resource::Restore(_) | Resource::Revert => "POST",
-            Resource::Events | Resource::Version(_) | Resource::Changes(_) => "GET",
+            Resource::Rows
+            | Resource::Edits
+            | Resource::Pictures
+            | Resource::Restore(_)
+            | Resource::Revert => "POST",
+            Resource::Events | Resource::Picture(_) | Resource::Version(_) | Resource::Changes(_) => "GET",
             Resource::Versions => "GET, POST",
         }
     }
@@ -218,10 +229,12 @@ async fn answer(
         return events::follow(programs.clone(), id, parts).await;
     }
     let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
-    let is_content = matches!(resource, Resource::Values(_) | Resource::Content);
+    let is_content = matches!(resource, Resource::Values(_) | Resource::Content | Resource::Picture(_));
     let role = if parts.method.is_safe() && is_content { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
     match resource {
+        Resource::Pictures => return pictures::add(service, &claims, &id, body).await,
+        Resource::Picture(name) => return pictures::read(service, &id, PicturePath { name }).await,
         Resource::Versions if parts.method.is_safe() => {
             return versions::list(service, &claims, &id, &parts).await;
         }

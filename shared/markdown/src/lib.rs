@@ -7,6 +7,7 @@
 //!
 //! - `spans`: the live preview, as styled parts of the source.
 //! - `edit`: commands, and the changes that they make. `formats`, `lists` and `tables` have their rules.
+//! - `embeds`: what `![words](address)` shows. `pictures`: the files that a text may hold.
 //! - `outline`: the headings of a text.
 //! - `lines`: lines, and the marks at their start.
 //!
@@ -20,15 +21,19 @@
 //! ```
 
 mod edit;
+mod embeds;
 mod formats;
 mod lines;
 mod lists;
 mod outline;
+mod pictures;
 mod spans;
 mod tables;
 
 pub use edit::{Command, Edit, Selection, Splice};
+pub use embeds::Embed;
 pub use outline::{Heading, outline};
+pub use pictures::{BadPicture, PICTURE_BYTES_MAX, PICTURES_MAX, Picture};
 pub use spans::{Grid, Kind, Span, spans};
 pub use tables::Align;
 

@@ -17,7 +17,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("cluster", &["shared", "persistence"]),
     (OIDC, &[]),
     (SEARCH, &[]),
-    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, OIDC, SEARCH]),
+    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN, OIDC, SEARCH]),
     ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN]),
     ("xtask", &[]),
 ];

@@ -5,14 +5,15 @@
 //! - [`service`]: by HTTP from the document service.
 //! - [`cluster`]: by RESP from the cluster's own keys.
 
+use bytes::Bytes;
 use hyper::Method;
 use rustidocs_document::Kind;
 use rustidocs_document::catalog::View;
 use rustidocs_document::people::Role;
 use serde::Deserialize;
-use serde_json::Value;
 use shared::names::DocumentId;
 
+use super::Body;
 use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
 use super::server::Server;
 use crate::i18n::tr;
@@ -190,12 +191,7 @@ impl Directory {
     ///
     /// [`DirectoryError::Refused`] without a document service. [`DirectoryError::Unreachable`] if the server
     /// cannot be reached. Otherwise the reason why the request was refused, such as a missing right.
-    pub async fn call(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<Value, DirectoryError> {
+    pub async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         match self {
             Directory::Service(service) => service.call(method, path, body).await,
             Directory::Cluster(_) => {

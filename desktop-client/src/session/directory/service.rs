@@ -17,9 +17,10 @@ use shared::rt::time::{Duration, timeout};
 
 use super::{DirectoryError, Entry, Listing, Meta, Wanted};
 use crate::i18n::tr;
+use crate::session::Body;
 use crate::session::connect::{NoConnection, connect};
 use crate::session::limits::{
-    CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX,
+    CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX, FILE_DEADLINE,
     SEARCH_DEADLINE,
 };
 use crate::session::notice::sentence;
@@ -60,16 +61,16 @@ impl ServiceDirectory {
     }
 
     /// The service says in words what is wrong with such a request.
-    pub(super) async fn call(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<Value, DirectoryError> {
-        let (status, value) = self.exchange(method, path, body, SEARCH_DEADLINE).await?;
+    pub(super) async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
+        let deadline = if matches!(body, Body::File(_)) { FILE_DEADLINE } else { SEARCH_DEADLINE };
+        let (status, bytes) = self.transfer(method, path, body, deadline).await?;
+        if status.is_success() {
+            return Ok(bytes);
+        }
+        let value: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         match value["error"].as_str() {
-            Some(words) if !matches!(status.as_u16(), 200..300 | 401 | 403) => Err(refused(&sentence(words))),
-            _ => done((status, value)),
+            Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(refused(&sentence(words))),
+            _ => done((status, value)).map(|_| bytes),
         }
     }
 
@@ -139,7 +140,6 @@ impl ServiceDirectory {
         self.exchange(method, path, body, DIRECTORY_DEADLINE).await
     }
 
-    /// Waits at most `deadline` until the answer begins. Then it may take as long as bytes keep coming.
     async fn exchange(
         &self,
         method: Method,
@@ -147,6 +147,19 @@ impl ServiceDirectory {
         body: Option<&Value>,
         deadline: Duration,
     ) -> Result<Answer, DirectoryError> {
+        let body = body.cloned().map(Body::Json).unwrap_or_default();
+        let (status, bytes) = self.transfer(method, path, body, deadline).await?;
+        Ok((status, serde_json::from_slice(&bytes).unwrap_or_default()))
+    }
+
+    /// Waits at most `deadline` until the answer begins. Then it may take as long as bytes keep coming.
+    async fn transfer(
+        &self,
+        method: Method,
+        path: &str,
+        body: Body,
+        deadline: Duration,
+    ) -> Result<(StatusCode, Bytes), DirectoryError> {
         let stream = timeout(CONNECT_DEADLINE, connect(&self.authority, self.encryption.as_ref())).await;
         let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
         self.ask(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
@@ -157,22 +170,26 @@ impl ServiceDirectory {
         stream: TcpStream,
         method: Method,
         path: &str,
-        body: Option<&Value>,
+        body: Body,
         deadline: Duration,
-    ) -> Option<Answer> {
+    ) -> Option<(StatusCode, Bytes)> {
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
         let driver = task::spawn(connection);
-        let body = body.map(Value::to_string).unwrap_or_default();
+        let (media_type, body) = match body {
+            Body::Empty => ("application/json", Bytes::new()),
+            Body::Json(json) => ("application/json", json.to_string().into()),
+            Body::File(bytes) => ("application/octet-stream", bytes),
+        };
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.prefix))
             .header(HOST, &self.authority)
-            .header(CONTENT_TYPE, "application/json");
+            .header(CONTENT_TYPE, media_type);
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token.authorization());
         }
-        let request = request.body(Full::new(Bytes::from(body))).ok()?;
+        let request = request.body(Full::new(body)).ok()?;
         let answer = async {
             let response = timeout(deadline, sender.send_request(request)).await.ok()?.ok()?;
             let status = response.status();
@@ -181,7 +198,7 @@ impl ServiceDirectory {
             while let Some(frame) = timeout(DIRECTORY_DEADLINE, body.frame()).await.ok()? {
                 bytes.extend_from_slice(&frame.ok()?.into_data().unwrap_or_default());
             }
-            Some((status, serde_json::from_slice(&bytes).unwrap_or(Value::Null)))
+            Some((status, bytes.into()))
         };
         let answer = answer.await;
         driver.abort();
