@@ -25,6 +25,8 @@ use crate::session::replica::{Broken, Change, TextReplica, Undone};
 pub(super) struct Input {
     buffer: Buffer,
     replica: RefCell<TextReplica>,
+    /// The document, for requests about it.
+    pub(super) handle: DocumentHandle,
     outgoing: Outgoing,
     /// True while remote changes are applied. The signals that they cause are not edits.
     applying: Cell<bool>,
@@ -50,7 +52,8 @@ impl Input {
         let input = Rc::new(Input {
             buffer: buffer.clone(),
             replica: RefCell::new(replica),
-            outgoing: Outgoing::new(handle),
+            outgoing: Outgoing::new(handle.clone()),
+            handle,
             applying: Cell::new(false),
             composing: Cell::new(false),
             failed: Cell::new(false),

@@ -5,7 +5,9 @@
 //! - [`input`]: the bridge between the buffer and the replica.
 //! - [`view`]: the view, with the [`carets`] of others.
 //! - [`preview`]: Markdown as it is meant, made of [`tags`] and [`ornaments`].
-//! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`].
+//! - [`figures`]: loads pictures, ranges, charts and the table of contents. [`drawing`] lays them out.
+//!   [`pictures`] and [`ranges`] insert them.
+//! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
 //! - [`choices`]: source view and zoom, which are remembered.
 //! - [`find`]: search and replace.
 //! - [`statistics`]: counts for the status bar.
@@ -31,11 +33,16 @@ use crate::ui::named::named;
 
 mod carets;
 mod choices;
+mod drawing;
+mod editing;
+mod figures;
 mod find;
 mod input;
 mod ornaments;
 mod outline;
+mod pictures;
 mod preview;
+mod ranges;
 mod statistics;
 mod tags;
 mod tools;

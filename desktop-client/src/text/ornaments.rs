@@ -1,22 +1,22 @@
-//! The parts of the live preview that are drawn: bullets, boxes, bars and lines.
+//! The parts of the live preview that are drawn: bullets, boxes, bars, lines and figures.
 
 use std::ops::Range;
+use std::rc::Rc;
 
-use gtk::graphene::Rect;
+use gtk::graphene::{Point, Rect};
 use gtk::prelude::*;
 use gtk::{gdk, gsk};
 use relm4::gtk;
 
 use super::carets::fill_rounded;
-use super::tags::SHADE;
-
-const LINE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.35);
+use super::drawing::Drawing;
+use super::tags::{LINE, SHADE};
 
 /// Distance by which the background of code is wider than the column on each side, pixels.
 const SHADE_OVERHANG: f32 = 10.0;
 
 /// Something that is drawn below the text. Positions count characters.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub(super) enum Ornament {
     Bullet(i32),
     /// The box over `[ ]`: true if the task is done.
@@ -26,6 +26,13 @@ pub(super) enum Ornament {
     Rule(i32),
     /// The background of a block of code.
     Shade(Range<i32>),
+    /// A figure below the line of a position.
+    Figure {
+        at: i32,
+        /// The distance of its top from the bottom of the line, pixels.
+        above: f32,
+        drawing: Rc<Drawing>,
+    },
     /// The lines of a table.
     Grid {
         /// The start of each row.
@@ -50,6 +57,11 @@ impl Ornament {
         match *self {
             // Finding a letter lays out its line.
             Ornament::Bullet(at) | Ornament::Task(at, _) | Ornament::Bar(at) if !is_seen(at) => {}
+            Ornament::Figure { at, above, ref drawing } => {
+                if is_seen(at) {
+                    drawing.draw(view.upcast_ref(), snapshot, &corner(view, at, above));
+                }
+            }
             Ornament::Bullet(at) => {
                 let dot = square(&letter(view, at), 0.3);
                 fill_rounded(snapshot, &dot, dot.width() / 2.0, &view.style_context().color());
@@ -90,13 +102,28 @@ impl Ornament {
 
 /// The task whose box is at a point of the buffer: its position, and true if it is done.
 pub(super) fn task_at(ornaments: &[Ornament], view: &gtk::TextView, x: i32, y: i32) -> Option<(i32, bool)> {
-    let point = gtk::graphene::Point::new(x as f32, y as f32);
+    let point = Point::new(x as f32, y as f32);
     ornaments.iter().find_map(|ornament| match *ornament {
         Ornament::Task(at, is_done) if task_box(view, at).inset_r(-3.0, -3.0).contains_point(&point) => {
             Some((at, is_done))
         }
         _ => None,
     })
+}
+
+/// The number of the heading whose entry in a table of contents is at a point of the buffer.
+pub(super) fn heading_at(ornaments: &[Ornament], view: &gtk::TextView, x: i32, y: i32) -> Option<usize> {
+    ornaments.iter().find_map(|ornament| {
+        let Ornament::Figure { at, above, drawing } = ornament else { return None };
+        let corner = corner(view, *at, *above);
+        drawing.heading_at(x as f32 - corner.x(), y as f32 - corner.y())
+    })
+}
+
+/// The upper left corner of a figure.
+fn corner(view: &gtk::TextView, at: i32, above: f32) -> Point {
+    let (top, height) = view.line_yrange(&view.buffer().iter_at_offset(at));
+    Point::new(view.left_margin() as f32, (top + height) as f32 - above)
 }
 
 fn task_box(view: &gtk::TextView, at: i32) -> Rect {

@@ -4,18 +4,19 @@
 //! the preview.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 
 use gtk::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::{adw, gtk};
 use rustidocs_document::text::VisibleText;
-use rustidocs_markdown::{Grid, Kind, Span, spans};
+use rustidocs_markdown::{Grid, Kind, Span, outline, spans};
 
+use super::figures::{Figures, Subject};
 use super::input::Input;
-use super::ornaments::{Ornament, task_at};
+use super::ornaments::{Ornament, heading_at, task_at};
 use super::tags::{Look, Tags};
 use super::view::DocumentView;
 
@@ -46,6 +47,7 @@ pub(super) struct Preview {
     view: DocumentView,
     input: Rc<Input>,
     tags: Tags,
+    figures: Rc<Figures>,
     mode: Cell<Mode>,
     is_planned: Cell<bool>,
     /// True while the mouse button is down. Marks that appeared now would move the words below the pointer.
@@ -71,7 +73,9 @@ struct Scene {
 impl Preview {
     /// Keeps the tags of a view up to date. The view must be in its scrolled window.
     pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Preview> {
-        let preview = Rc::new(Preview {
+        let restyle = |preview: Weak<Preview>| move || preview.upgrade().iter().for_each(Preview::restyle);
+        let preview = Rc::new_cyclic(|preview| Preview {
+            figures: Figures::new(view, input, restyle(preview.clone())),
             view: view.clone(),
             input: Rc::clone(input),
             tags: Tags::new(&view.buffer(), &adw::StyleManager::default()),
@@ -85,12 +89,7 @@ impl Preview {
         let weak = Rc::downgrade(&preview);
         let with = move |act: &dyn Fn(&Rc<Preview>)| weak.upgrade().iter().for_each(act);
         let it = with.clone();
-        view.buffer().connect_changed(move |_| {
-            it(&|preview| {
-                preview.styled.take();
-                preview.plan();
-            });
-        });
+        view.buffer().connect_changed(move |_| it(&Preview::restyle));
         let it = with.clone();
         view.buffer().connect_mark_set(move |_, _, _| it(&Preview::plan));
         let it = with.clone();
@@ -123,6 +122,12 @@ impl Preview {
         self.plan();
     }
 
+    /// Styles again although the scene is the same.
+    fn restyle(self: &Rc<Self>) {
+        self.styled.take();
+        self.plan();
+    }
+
     fn watch_button(self: &Rc<Self>, event: &gdk::Event) {
         let is_held = match event.event_type() {
             gdk::EventType::ButtonPress => true,
@@ -135,12 +140,21 @@ impl Preview {
         }
     }
 
-    /// Ticks a task, or opens a link with Ctrl. Returns false if there is none at this point.
+    /// Ticks a task, follows the table of contents, or opens a link with Ctrl. Returns false if there is none at this point.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);
         if let Some((at, is_done)) = task.filter(|_| self.view.is_editable()) {
             self.input.change([(at + 1..at + 2, if is_done { " " } else { "x" })]);
+            return true;
+        }
+        let heading = heading_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);
+        if let Some(heading) =
+            heading.and_then(|at| outline(&self.input.text().to_string()).into_iter().nth(at))
+        {
+            let buffer = self.view.buffer();
+            buffer.place_cursor(&buffer.iter_at_offset(self.input.text().scalar_of_byte(heading.at) as i32));
+            self.view.scroll_to_mark(&buffer.get_insert(), 0.0, true, 0.0, 0.05);
             return true;
         }
         let is_asked = modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != Mode::Plain;
@@ -193,13 +207,16 @@ impl Preview {
                 || self.widths.borrow().len() > WIDTHS_MAX
             {
                 self.widths.take();
+                self.figures.forget_layouts();
             }
+            self.figures.forget_near();
             // The view is about to scroll to a caret that jumped. It needs the final heights of those lines.
             if old.is_some() && before != scene.carets && !scene.chars.contains(&caret.offset()) {
                 self.style(&scene, around(caret, lines, lines));
             }
             view.ornaments().replace(self.style(&scene, scene.chars.clone()));
             view.queue_draw();
+            self.figures.load_due();
         }
         self.styled.replace(Some(scene));
     }
@@ -225,6 +242,9 @@ impl Preview {
         let near = || spans.iter().filter(|it| it.range.start < wanted.end && it.range.end > wanted.start);
         near().for_each(|span| styling.span(span, scene.width));
         styling.hang(near());
+        if scene.mode == Mode::Live {
+            styling.figures(near(), scene.width);
+        }
         self.tags.set(chars, styling.looks);
         styling.ornaments
     }
@@ -262,6 +282,30 @@ impl Styling<'_> {
             Kind::Grid(grid) => return self.grid(grid, &span.range, width),
             _ => return,
         });
+    }
+
+    /// Makes room below each line for its figures.
+    fn figures<'s>(&mut self, near: impl Iterator<Item = &'s Span>, width: i32) {
+        let mut lines: BTreeMap<usize, (usize, Vec<_>)> = BTreeMap::new();
+        for Span { range, kind } in near {
+            let subject = match kind {
+                Kind::Embed(embed) => Subject::Embed(embed.clone()),
+                Kind::Contents => Subject::Contents,
+                _ => continue,
+            };
+            let start = self.source[..range.end].rfind('\n').map_or(0, |end| end + 1);
+            let (end, drawings) = lines.entry(start).or_default();
+            *end = range.end;
+            drawings.push(self.preview.figures.drawing(subject, width));
+        }
+        for (start, (end, drawings)) in lines {
+            let (at, mut above) = (self.text.scalar_of_byte(start) as i32, 0.0);
+            for drawing in drawings.into_iter().rev() {
+                above += drawing.height;
+                self.ornaments.push(Ornament::Figure { at, above, drawing });
+            }
+            self.add(Look::Room(above as i32 + self.preview.view.pixels_below_lines()), &(start..end));
+        }
     }
 
     /// Lets wrapped lines go on below the end of their prefix, whose letters all have one width.

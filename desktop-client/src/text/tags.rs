@@ -11,6 +11,7 @@ use rustidocs_markdown::Kind;
 
 const FIXED_FONT: &str = "monospace";
 const FIXED_SCALE: f64 = 0.9;
+const RAISED_SCALE: f64 = 0.75;
 
 /// Size of hidden marks, in units of Pango. GTK's own `invisible` can end the program (GTK issue 8346), and
 /// screen readers would lose the letters. So the marks are only too small to see.
@@ -21,6 +22,9 @@ const CLEAR: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.001);
 
 /// The background of code. It suits the light and the dark style.
 pub(super) const SHADE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.13);
+
+/// The colour of lines, for both styles too.
+pub(super) const LINE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.35);
 
 /// The look that one tag gives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +37,8 @@ pub(super) enum Look {
     Shaded,
     Quote,
     Link,
+    /// The label of a footnote.
+    Raised,
     Mark,
     Blank,
     Hidden,
@@ -42,6 +48,8 @@ pub(super) enum Look {
     Hang(i32),
     /// A letter is wider by these pixels.
     Spaced(i32),
+    /// A line has these pixels below it, for figures.
+    Room(i32),
 }
 
 impl Look {
@@ -56,8 +64,9 @@ impl Look {
             Kind::Code => &[Look::Fixed, Look::Shaded],
             Kind::Link(_) => &[Look::Link],
             Kind::Quote => &[Look::Quote],
-            Kind::CodeBlock | Kind::Table | Kind::Prefix => &[Look::Fixed],
-            Kind::Grid(_) => &[],
+            Kind::Footnote => &[Look::Raised],
+            Kind::CodeBlock | Kind::Table | Kind::Prefix | Kind::Math => &[Look::Fixed],
+            Kind::Grid(_) | Kind::Embed(_) | Kind::Contents => &[],
             Kind::Mark => &[Look::Mark],
             Kind::Hidden => &[Look::Hidden],
             Kind::Blank | Kind::Bullet | Kind::Task(_) | Kind::Bar | Kind::Rule => &[Look::Blank],
@@ -69,6 +78,7 @@ impl Look {
         match self {
             Look::Bold => vec![pango::AttrInt::new_weight(pango::Weight::Bold).into()],
             Look::Italic => vec![pango::AttrInt::new_style(pango::Style::Italic).into()],
+            Look::Raised => vec![pango::AttrFloat::new_scale(RAISED_SCALE).into()],
             Look::Hidden => vec![pango::AttrSize::new(HIDDEN_SIZE).into()],
             Look::Fixed => {
                 vec![
@@ -93,6 +103,8 @@ impl Look {
             Look::Shaded => tag.background_rgba(&SHADE),
             Look::Quote | Look::Mark => tag,
             Look::Link => tag.underline(pango::Underline::Single),
+            Look::Raised => tag.scale(RAISED_SCALE).rise(5 * pango::SCALE),
+            Look::Room(room) => tag.pixels_below_lines(room),
             Look::Blank => tag.foreground_rgba(&CLEAR),
             Look::Hidden => tag.foreground_rgba(&CLEAR).size(HIDDEN_SIZE),
             Look::Row => tag.pixels_above_lines(6).pixels_below_lines(6),
@@ -102,7 +114,7 @@ impl Look {
         .build();
         let (light, dark) = match self {
             Look::Quote | Look::Mark => ("#727177", "#9a9996"),
-            Look::Link => ("#1a5fb4", "#78aeed"),
+            Look::Link | Look::Raised => ("#1a5fb4", "#78aeed"),
             _ => return tag,
         };
         let color = move |_: &_, is_dark| Some(if is_dark { dark } else { light });

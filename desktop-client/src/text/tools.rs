@@ -7,12 +7,13 @@ use gtk::gdk::{Key, ModifierType};
 use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_markdown::{Command, Selection, edit};
+use rustidocs_markdown::{Command, edit};
 
+use super::editing::Editing;
 use super::input::Input;
 use super::preview::{Mode, Preview};
 use super::view::DocumentView;
-use super::{choices, outline};
+use super::{choices, outline, pictures, ranges};
 use crate::i18n::tr;
 use crate::sheet::tools::icons::drawn;
 use crate::ui::named::{menu_button, named};
@@ -37,6 +38,17 @@ const QUOTE: Icon = Icon::Lines(&[
 ]);
 const TABLE: Icon =
     Icon::Lines(&[&[(1, 2), (15, 2), (15, 14), (1, 14), (1, 1)], &[(1, 7), (15, 7)], &[(8, 2), (8, 14)]]);
+const PICTURE: Icon = Icon::Lines(&[
+    &[(1, 2), (15, 2), (15, 14), (1, 14), (1, 1)],
+    &[(1, 13), (6, 7), (9, 11), (11, 9), (15, 13)],
+    &[(10, 5), (12, 5)],
+]);
+const SHEET: Icon = Icon::Lines(&[
+    &[(1, 1), (1, 14), (15, 14)],
+    &[(5, 14), (5, 8)],
+    &[(9, 14), (9, 3)],
+    &[(13, 14), (13, 6)],
+]);
 const OUTLINE: Icon =
     Icon::Lines(&[&[(1, 2), (12, 2)], &[(5, 6), (15, 6)], &[(1, 10), (12, 10)], &[(5, 14), (15, 14)]]);
 const SOURCE: Icon =
@@ -49,13 +61,16 @@ pub(super) struct Tools {
     source: gtk::ToggleButton,
     view: DocumentView,
     input: Rc<Input>,
+    editing: Editing,
     preview: Rc<Preview>,
-    is_markdown: Cell<bool>,
+    is_markdown: Rc<Cell<bool>>,
 }
 
 impl Tools {
     pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Tools> {
+        let is_markdown = Rc::new(Cell::new(true));
         let tools = Rc::new(Tools {
+            editing: Editing::new(view, input, &is_markdown),
             // In a narrow window, the row scrolls.
             root: gtk::ScrolledWindow::builder()
                 .vscrollbar_policy(gtk::PolicyType::Never)
@@ -66,7 +81,7 @@ impl Tools {
             view: view.clone(),
             input: Rc::clone(input),
             preview: Preview::bind(view, input),
-            is_markdown: Cell::new(true),
+            is_markdown,
         });
         for (command, name, icon) in [
             (Command::NextHeading, tr("Heading"), HEADING),
@@ -100,6 +115,15 @@ impl Tools {
             ));
             tools.formats.append(&button);
         }
+        for (name, icon, choose) in [
+            (tr("Picture"), PICTURE, pictures::choose as fn(&Editing)),
+            (tr("Cells or chart of a sheet"), SHEET, ranges::choose),
+        ] {
+            let (button, editing): (gtk::Button, _) = (button(name, &icon), tools.editing.clone());
+            button.connect_clicked(move |_| choose(&editing));
+            tools.formats.append(&button);
+        }
+        pictures::bind(&tools.editing);
         view.bind_property("editable", &tools.formats, "sensitive").sync_create().build();
         let row = gtk::Box::builder().css_classes(["text-tools"]).build();
         row.append(&tools.formats);
@@ -157,20 +181,7 @@ impl Tools {
 
     /// Runs a command. Returns false if it does not apply, so that the view gets the key.
     pub(super) fn run(&self, command: Command) -> bool {
-        if !self.is_markdown.get() || !self.view.is_editable() || self.input.is_composing() {
-            return false;
-        }
-        let (buffer, text) = (self.view.buffer(), self.input.text());
-        let [anchor, head] = [buffer.selection_bound(), buffer.get_insert()]
-            .map(|mark| text.byte_of(buffer.iter_at_mark(&mark).offset() as usize));
-        let Some(edit) = edit(&text.to_string(), Selection { anchor, head }, command) else { return false };
-        let splices =
-            edit.splices.iter().map(|it| (it.chars.start as i32..it.chars.end as i32, &it.text[..]));
-        self.input.change(splices);
-        let place = |at: usize| buffer.iter_at_offset(edit.text[..at].chars().count() as i32);
-        buffer.select_range(&place(edit.selection.head), &place(edit.selection.anchor));
-        self.view.scroll_mark_onscreen(&buffer.get_insert());
-        true
+        !self.input.is_composing() && self.editing.apply(|text, selection| edit(text, selection, command))
     }
 }
 

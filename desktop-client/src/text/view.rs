@@ -13,7 +13,7 @@ use crate::session::person::Peer;
 use crate::ui::NAME_SHOWN;
 
 /// Widest column of text, pixels: about 80 letters.
-const COLUMN_WIDTH_MAX: i32 = 780;
+pub(super) const COLUMN_WIDTH_MAX: i32 = 780;
 
 /// Smallest margin beside the column, pixels.
 const SIDE_MARGIN_MIN: i32 = 24;

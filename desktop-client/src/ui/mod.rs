@@ -30,6 +30,7 @@ pub mod named;
 pub mod other_roots;
 pub mod panel;
 pub mod people;
+pub mod pixels;
 pub mod share;
 pub mod sidebar;
 pub mod status_bar;

@@ -16,8 +16,10 @@ use super::documents::{DocumentPath, document_id};
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::{Claims, Role};
 use crate::catalog::{Catalog, Meta, NewDocument};
+use crate::export;
 use crate::finding::marks::Mark;
 use crate::program::versions;
+use crate::save::load::EncodedDocument;
 use crate::service::Service;
 
 type Id = Result<Path<String>, PathRejection>;
@@ -94,13 +96,20 @@ pub async fn copy(
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let id = document_id(id)?;
     service.auth.allow(&claims, &id, Role::Read).await?;
-    let (Meta { kind, title, workspace, folder, keep_deleted, .. }, Json(new)) =
-        (service.info(&id).await?, body?);
+    let (original, Json(new)) = (service.info(&id).await?, body?);
+    let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
     let workspace = service.auth.may_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
     let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder), keep_deleted };
     let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
-    let (turn, content) = (service.turn(&claims).await?, service.export(&id, Ok).await?);
+    let with_source = |content: EncodedDocument| {
+        let source = export::read(content.kind, &content.update, export::Format::Text);
+        Ok((source.unwrap_or_default(), content))
+    };
+    let (turn, (source, content)) = (service.turn(&claims).await?, service.export(&id, with_source).await?);
+    if let Some(history) = &service.history {
+        history.copy_pictures(&original, &meta, &source).await?;
+    }
     service.auth.audit.record(&claims, Action::Exported, Some(&id), format!("copy {}", meta.id)).await;
     // A client that does not wait gets a whole document too.
     let made = task::spawn(async move {

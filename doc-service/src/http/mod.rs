@@ -8,7 +8,7 @@
 //! - [`documents`]: create, list, read, rename, delete.
 //! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]:
 //!   `/documents/{ID}/events`.
-//! - `pictures`: `/documents/{ID}/pictures`.
+//! - `pictures`: `/documents/{ID}/pictures`. `excerpts`: ranges and charts for texts.
 //! - `versions`: `/documents/{ID}/versions`. [`trash`]: `/trash`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
@@ -25,6 +25,7 @@ pub mod caller;
 pub mod documents;
 pub mod error;
 pub mod events;
+mod excerpts;
 pub mod files;
 pub mod health;
 pub mod help;

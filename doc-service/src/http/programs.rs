@@ -1,5 +1,5 @@
 //! `/documents/{id}/values/{range}`, `…/rows`, `…/edits` and `…/content`: programs read and write. The
-//! requests for `…/events`, `…/pictures` and `…/versions` are handed on.
+//! requests for other parts of a document are handed on.
 //!
 //! The id in `/documents/{*id}` may have slashes, so the router cannot tell these addresses from it. They are
 //! taken out before, and a slash in their id is `%2F`.
@@ -25,6 +25,7 @@ use shared::names::DocumentId;
 use utoipa::IntoParams;
 
 use super::documents::DocumentPath;
+use super::excerpts::{self, ChartPath};
 use super::files::{Binary, NOT_KEPT};
 use super::pictures::{self, PicturePath};
 use super::versions::{self, VersionPath};
@@ -45,6 +46,11 @@ enum Resource<'a> {
     Edits,
     Content,
     Events,
+    /// With the range.
+    Excerpt(&'a str),
+    Charts,
+    /// With its id.
+    Chart(&'a str),
     Pictures,
     /// With its name.
     Picture(&'a str),
@@ -59,10 +65,10 @@ enum Resource<'a> {
 /// The range in an address.
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Path)]
-struct RangePath {
+pub(super) struct RangePath {
     /// An address such as `B2`, `A1:C9` or `Prices!B:B`, a defined name, or the name of a sheet.
     #[param(example = "A1:C9")]
-    range: String,
+    pub(super) range: String,
 }
 
 /// Query of a read of values.
@@ -171,6 +177,9 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "edits" => Resource::Edits,
         "content" => Resource::Content,
         "events" => Resource::Events,
+        _ if let Some(range) = rest.strip_prefix("excerpts/") => Resource::Excerpt(range),
+        "charts" => Resource::Charts,
+        _ if let Some(chart) = rest.strip_prefix("charts/") => Resource::Chart(chart),
         "pictures" => Resource::Pictures,
         _ if let Some(name) = rest.strip_prefix("pictures/") => Resource::Picture(name),
         "versions" => Resource::Versions,
@@ -196,6 +205,7 @@ impl Resource<'_> {
             | Resource::Restore(_)
             | Resource::Revert => "POST",
             Resource::Events | Resource::Picture(_) | Resource::Version(_) | Resource::Changes(_) => "GET",
+            Resource::Excerpt(_) | Resource::Charts | Resource::Chart(_) => "GET",
             Resource::Versions => "GET, POST",
         }
     }
@@ -229,10 +239,24 @@ async fn answer(
         return events::follow(programs.clone(), id, parts).await;
     }
     let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
-    let is_content = matches!(resource, Resource::Values(_) | Resource::Content | Resource::Picture(_));
+    let is_content = matches!(
+        resource,
+        Resource::Values(_)
+            | Resource::Content
+            | Resource::Picture(_)
+            | Resource::Excerpt(_)
+            | Resource::Charts
+            | Resource::Chart(_)
+    );
     let role = if parts.method.is_safe() && is_content { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
+    let asked = excerpts::Asked { programs, claims: &claims, id: &id, parts: &parts };
     match resource {
+        Resource::Excerpt(range) => {
+            return excerpts::cells(asked, RangePath { range: decoded(range)? }).await;
+        }
+        Resource::Charts => return excerpts::charts(asked).await,
+        Resource::Chart(chart) => return excerpts::chart(asked, ChartPath { chart: decoded(chart)? }).await,
         Resource::Pictures => return pictures::add(service, &claims, &id, body).await,
         Resource::Picture(name) => return pictures::read(service, &id, PicturePath { name }).await,
         Resource::Versions if parts.method.is_safe() => {

@@ -58,6 +58,12 @@ pub enum Task {
 pub enum Read {
     /// The cells of an address such as `Sheet2!A1:C9`, of a defined name, or of a whole sheet.
     Values(String, Rendering),
+    /// The same as an [`Excerpt`](super::excerpts::Excerpt).
+    Excerpt(String),
+    /// The list of the charts. Their addresses have this id of the document.
+    Charts(String),
+    /// The picture of the chart with this id, as a text of JSON with SVG. True for a dark one.
+    Chart(String, bool),
     /// The whole document, in the first of these formats that it has. Only CSV and TSV take a sheet.
     Content(Vec<Format>, Option<String>),
 }

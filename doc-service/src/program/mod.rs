@@ -14,12 +14,14 @@
 //! - [`versions`]: names, reads and restores versions, and brings documents back from the trash. [`changes`]:
 //!   who has changed what, and takes it back. `sheet_changes`: the same as tables. `seen`: the texts that
 //!   programs have read.
+//! - [`excerpts`]: ranges and charts that stand in texts.
 //! - [`shapes`]: bodies of requests and answers.
 //! - [`feed`]: the events of a document, for programs that follow it.
 
 pub mod call;
 pub mod changes;
 mod commands;
+pub mod excerpts;
 pub mod feed;
 mod loading;
 mod receipts;

@@ -14,10 +14,10 @@ use shared::protocol::lib0::NUMBER_MAX;
 use shared::rt::rng;
 use shared::rt::time::{Duration, Instant};
 
-use super::Problem;
 use super::call::{Body, Format, Read, Write};
 use super::text::TextReplica;
 use super::workbook::WorkbookReplica;
+use super::{Problem, excerpts};
 
 /// Time after which no further command of a request begins.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
@@ -120,8 +120,17 @@ impl Replica {
             (Read::Values(range, rendering), Content::Workbook(workbook)) => {
                 return workbook.values(user, &range, rendering).map(Body::Json);
             }
-            (Read::Values(..), Content::Text(_)) => return Err(no_cells()),
+            (Read::Excerpt(range), Content::Workbook(workbook)) => {
+                return workbook.excerpt(user, &range).map(Body::Json);
+            }
+            (Read::Charts(id), Content::Workbook(workbook)) => {
+                return Ok(Body::Json(json!(excerpts::charts(workbook.document.workbook(), &id))));
+            }
+            (Read::Chart(id, is_dark), Content::Workbook(workbook)) => {
+                return workbook.chart(user, &id, is_dark).map(|svg| Body::Json(svg.into()));
+            }
             (Read::Content(formats, sheet), _) => (formats, sheet),
+            (_, Content::Text(_)) => return Err(no_cells()),
         };
         for format in formats {
             let exported = match &mut self.content {

@@ -22,6 +22,7 @@ use shared::rt::rng;
 use shared::rt::time::Duration;
 
 use super::call::{Format, Rendering};
+use super::excerpts::{self, Excerpt};
 use super::replica::Made;
 use super::shapes::{CommandResult, CommandResults, RangeValues, Replaced};
 use super::{Problem, commands};
@@ -84,6 +85,26 @@ impl WorkbookReplica {
         let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();
         let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
         Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
+    }
+
+    pub(super) fn excerpt(&mut self, user: &User, address: &str) -> Result<Value, Problem> {
+        let values = self.computed()?;
+        self.document.set_input_context(user.context);
+        let workbook = self.document.workbook();
+        let (sheet, whole) = place(workbook, address)?;
+        let range = filled(whole, values.used(sheet));
+        let (rows, is_cut) = excerpts::rows(sheet, &values, range);
+        // Whole rows and columns grow with their content, and a name moves with its cells by itself.
+        let is_fixed = address.contains([':', '!']) || whole.cells() == 1;
+        let lasting = excerpts::lasting_range(sheet, whole).filter(|_| is_fixed && whole == range);
+        let lasting_range = lasting.unwrap_or_else(|| address.to_owned());
+        Ok(json!(Excerpt { range: name(sheet, range), lasting_range, rows, is_cut }))
+    }
+
+    pub(super) fn chart(&mut self, user: &User, id: &str, is_dark: bool) -> Result<String, Problem> {
+        let values = self.computed()?;
+        self.document.set_input_context(user.context);
+        excerpts::chart(self.document.workbook(), &values, id, is_dark)
     }
 
     /// Returns the document in a format, or `None` if it does not have that one.
@@ -252,6 +273,9 @@ impl WorkbookReplica {
 
 /// Finds the cells of an address, of a defined name, or of a whole sheet.
 fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+    if let Some(found) = excerpts::lasting(workbook, address) {
+        return found;
+    }
     let first = Scope::new(workbook, "")?.sheet.id();
     let cells =
         workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));

@@ -22,6 +22,7 @@
 //! - `api`: programs read and write values, rows, commands and whole documents.
 //! - `events`: programs follow documents, or get webhooks. `examples`: the programs in `examples/`.
 //! - `sheets`: sheets in browsers. `files`: spreadsheet files of other programs.
+//! - `figures`: pictures, ranges and charts in texts.
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
 //! - `versions`: history and the trash. `backup`: archives, and damaged files.
 //! - `members`: invitations, sessions, owners, the audit log. `finding`: search, views and folders.
@@ -46,6 +47,7 @@ mod disk;
 mod encrypted;
 mod events;
 mod examples;
+mod figures;
 mod files;
 mod finding;
 mod foreign;

@@ -97,6 +97,11 @@ export async function requestText(path: string, document: string): Promise<strin
   return await (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work)).content.text()
 }
 
+/** Reads a picture, or a small part of a document. The browser may keep it, if the service allows that. */
+export async function requestBlob(path: string, document: string): Promise<Blob> {
+  return (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work, 'default')).content
+}
+
 /** Sends a file. Returns the JSON of the answer. */
 export async function upload<T>(path: string, file: Blob): Promise<T> {
   return await json<T>(await send('POST', path, file, tokenFor(), WAIT_MS.file))
@@ -111,13 +116,20 @@ export async function requestFile(path: string, document: string): Promise<{ con
 /** Returns true if the service, or its cluster, did not answer. A later request may work. */
 export const isAway = (error: unknown): boolean => error instanceof RequestError && (error.status === 0 || error.status >= 502)
 
-async function send(method: string, path: string, body: unknown, token: string | null, wait: number): Promise<Answer> {
+async function send(
+  method: string,
+  path: string,
+  body: unknown,
+  token: string | null,
+  wait: number,
+  cache: RequestCache = 'no-store',
+): Promise<Answer> {
   const headers: Record<string, string> = {}
   if (token !== null && token !== SESSION) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
   if (body !== undefined) headers['content-type'] = isFile ? 'application/octet-stream' : 'application/json'
   const sent = isFile ? body : body === undefined ? null : JSON.stringify(body)
-  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache: 'no-store' }, wait)
+  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache }, wait)
   if (answer.status < 300) return answer
   throw new RequestError(answer.status, await reason(answer))
 }

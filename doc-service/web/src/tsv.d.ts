@@ -3,3 +3,8 @@ declare module '*.tsv' {
   const table: string
   export default table
 }
+
+declare module 'temml/dist/Temml-Local.css' {
+  const text: string
+  export default text
+}

@@ -3,37 +3,14 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ensureSyntaxTree } from '@codemirror/language'
-import { EditorState, type TransactionSpec } from '@codemirror/state'
+import type { TransactionSpec } from '@codemirror/state'
 import type { EditorView } from '@codemirror/view'
 import cases from '../../../shared/markdown/cases.tsv'
 import { commands } from '../src/text/commands'
+import { embedOf, insertBlock } from '../src/text/embeds'
 import { formOf } from '../src/text/languages'
-import { markdown } from '../src/text/markdown'
-import { spansOf } from '../src/text/marks'
 import { outline } from '../src/text/outline'
-
-const SIGNS: Record<string, string> = { hidden: '', blank: '', bullet: '•', task: '☐', done: '☑', bar: '┃', rule: '―', grid: '▦' }
-
-/** Reads a text with `‸` for a caret, or `«` and `»` for anchor and head. */
-function read(written: string): EditorState {
-  const text = written.replaceAll('¶', '\n').replace('‸', '«»')
-  const selection = { anchor: text.replace('»', '').indexOf('«'), head: text.replace('«', '').indexOf('»') }
-  const state = EditorState.create({ doc: text.replace(/[«»]/g, ''), selection, extensions: markdown })
-  // On a busy machine, the first parse may stop early.
-  ensureSyntaxTree(state, state.doc.length, 60_000)
-  return state.update().state
-}
-
-/** Returns the text as a person sees it, with signs for what is drawn. */
-function seen(state: EditorState): string {
-  const { anchor, head } = state.selection.main
-  return spansOf(state, 0, state.doc.length, [anchor, head])
-    .filter(({ kind }) => kind in SIGNS)
-    .sort((one, other) => other.from - one.from)
-    .reduce((text, { from, to, kind }) => text.slice(0, from) + SIGNS[kind] + text.slice(to), state.doc.toString())
-    .replaceAll('\n', '¶')
-}
+import { read, seen } from './seen'
 
 for (const line of cases.split('\n').filter(line => line !== '' && !line.startsWith('#'))) {
   const [name, before, after] = line.split('\t') as [string, string, string]
@@ -46,6 +23,11 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
           .join('¶'),
         after,
       )
+    if (name === 'embed') return assert.equal(embedOf(before, 'a/b')?.path ?? 'no rule', after)
+    if (name === 'block') {
+      const state = read(before)
+      return assert.deepEqual(state.update(insertBlock(state, state.selection.main.to, 'X')).state.toJSON(), read(after).toJSON())
+    }
     if (name === 'see') return assert.equal(seen(read(before)), after)
     const view = {
       state: read(before),

@@ -1,13 +1,13 @@
 //! The things that `![words](address)` shows. Nothing is loaded from other servers: an author could see who
 //! reads the text.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode_str, utf8_percent_encode};
 
 use crate::pictures::Picture;
 
 /// The characters that are encoded in a part of an address. The others keep a range readable.
 const ENCODED: &AsciiSet =
-    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':').remove(b'$');
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':').remove(b'@');
 
 /// Something of this service that stands in a text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -18,7 +18,7 @@ pub enum Embed {
     Range {
         /// The id of the workbook.
         document: String,
-        /// An address such as `Prices!A1:C9`, a defined name, or the name of a sheet.
+        /// An address such as `Prices!A1:C9`, a defined name, the name of a sheet, or `@` and the ids of corners.
         range: String,
     },
     /// `/documents/ID/charts/CHART`: a chart of a sheet.
@@ -51,7 +51,6 @@ impl Embed {
 
     /// Returns its address in a text.
     pub fn address(&self) -> String {
-        let encoded = |part| utf8_percent_encode(part, ENCODED);
         match self {
             Embed::Picture(name) => format!("pictures/{name}"),
             Embed::Range { document, range } => {
@@ -63,9 +62,24 @@ impl Embed {
         }
     }
 
+    /// Returns the path at which the service has what is shown. `text` is the id of the text.
+    pub fn path(&self, text: &str) -> String {
+        match self {
+            Embed::Picture(name) => format!("/documents/{}/pictures/{name}", encoded(text)),
+            Embed::Range { document, range } => {
+                format!("/documents/{}/excerpts/{}", encoded(document), encoded(range))
+            }
+            Embed::Chart { .. } => self.address(),
+        }
+    }
+
     /// Returns it as Markdown. `words` describe it for those who cannot see it.
     pub fn markdown(&self, words: &str) -> String {
         let plain = words.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
         format!("![{}]({})", plain.trim(), self.address())
     }
+}
+
+fn encoded(part: &str) -> PercentEncode<'_> {
+    utf8_percent_encode(part, ENCODED)
 }

@@ -79,5 +79,22 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
     Some(edit)
 }
 
+/// Inserts a paragraph, such as a picture, below the line with the position `at`. A caret at that position goes
+/// behind it. Returns `None` if a position is not at a character of the text.
+pub fn insert_block(text: &str, selection: Selection, at: usize, block: &str) -> Option<Edit> {
+    text.get(selection.range()).and(text.get(at..))?;
+    let mut edit = Edit { text: text.to_owned(), selection, splices: Vec::new() };
+    let end = lines::at(text, at).end;
+    let (left, right) = text.split_at(end);
+    let ends = left.len() - left.trim_end_matches('\n').len();
+    let before = if ends == left.len() { "" } else { &"\n\n"[ends.min(2)..] };
+    edit.insert(end, &format!("{before}{block}{}", &"\n\n"[lines::run(right, "\n").min(2)..]));
+    if selection.range().end == at {
+        let behind = end + before.len() + block.len() + "\n\n".len();
+        edit.select(behind..behind);
+    }
+    Some(edit)
+}
+
 #[cfg(test)]
 mod tests;

@@ -27,6 +27,8 @@ pub fn outline(text: &str) -> Vec<Heading> {
                 open = Some(Heading { at: range.start, level: level as u8, words: String::new() });
             }
             (Event::Text(words) | Event::Code(words), Some(heading)) => heading.words.push_str(&words),
+            (Event::InlineMath(tex), Some(heading)) => heading.words.extend(["$", &tex, "$"]),
+            (Event::FootnoteReference(label), Some(heading)) => heading.words.push_str(&label),
             (Event::SoftBreak, Some(heading)) => heading.words.push(' '),
             (Event::End(TagEnd::Heading(_)), _) => {
                 headings.extend(open.take().filter(|it| !it.words.is_empty()))

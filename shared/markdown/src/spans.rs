@@ -4,12 +4,22 @@ use std::ops::Range;
 
 use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Options, Parser, Tag, TagEnd};
 
+use crate::embeds::Embed;
 use crate::lines::{self, Prefix, run};
 use crate::tables::{Align, cells, content};
 
-/// The additions of GitHub Flavored Markdown.
-pub(crate) const OPTIONS: Options =
-    Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH).union(Options::ENABLE_TASKLISTS);
+/// The additions of GitHub Flavored Markdown, with footnotes and mathematics.
+pub(crate) const OPTIONS: Options = Options::ENABLE_TABLES
+    .union(Options::ENABLE_STRIKETHROUGH)
+    .union(Options::ENABLE_TASKLISTS)
+    .union(Options::ENABLE_FOOTNOTES)
+    .union(Options::ENABLE_MATH);
+
+/// Longest address without marks that is a link, bytes.
+const ADDRESS_BYTES_MAX: usize = 2_048;
+
+/// Longest label of a footnote, characters.
+const LABEL_CHARS_MAX: usize = 100;
 
 /// Most text that is parsed before and behind the wanted part. Only a block of code can be longer.
 const CONTEXT_BYTES_MAX: usize = 8 * 1024;
@@ -41,6 +51,14 @@ pub enum Kind {
     Code,
     /// A link with its address. The address is empty if its definition is far away.
     Link(String),
+    /// The source of a picture, a range or a chart, which is drawn below it.
+    Embed(Embed),
+    /// The paragraph `[TOC]`. The table of contents is drawn below it.
+    Contents,
+    /// The label of a footnote, which is raised.
+    Footnote,
+    /// Mathematics in TeX, with its dollar signs.
+    Math,
     /// A quote.
     Quote,
     /// A block of code, with its fences.
@@ -140,6 +158,10 @@ struct Walk<'a> {
 impl<'a> Walk<'a> {
     fn take(&mut self, event: Event<'a>, range: Range<usize>) {
         let whole = self.trimmed(range.clone());
+        let is_literal = |tag: &Tag| matches!(tag, Tag::CodeBlock(_) | Tag::Link { .. } | Tag::Image { .. });
+        if matches!(event, Event::Text(_)) && !self.open.iter().rev().take(DEPTH_MAX).any(is_literal) {
+            self.bare_links(range.clone());
+        }
         match event {
             Event::Start(tag) => return self.open.push(tag),
             Event::End(_) => {
@@ -149,9 +171,17 @@ impl<'a> Walk<'a> {
             }
             Event::Code(_) => self.enclosed(whole.clone(), Kind::Code, run(&self.text[whole], "`")),
             Event::Rule => self.mark(whole.clone(), Kind::Rule, &whole),
+            // In `$5-$6` there are prices.
+            Event::InlineMath(_) if self.text[range.end..].starts_with(|it: char| it.is_ascii_digit()) => {}
+            Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, Kind::Math),
+            Event::FootnoteReference(_) => self.footnote(range.start, "]"),
             // The parser leaves out the backslash of an escape.
             Event::Text(_) if self.read < range.start && self.text[..range.start].ends_with('\\') => {
                 self.mark(range.start - 1..range.start, Kind::Hidden, &(range.start - 1..range.start + 1));
+            }
+            // The footnote itself may be outside the parsed part.
+            Event::Text(words) if &*words == "[" && !matches!(self.open.last(), Some(Tag::CodeBlock(_))) => {
+                self.footnote(range.start, "]");
             }
             _ => {}
         }
@@ -169,7 +199,21 @@ impl<'a> Walk<'a> {
             Tag::Link { link_type: LinkType::Email, dest_url, .. } => {
                 self.enclosed(whole, Kind::Link(format!("mailto:{dest_url}")), 1);
             }
+            // The parser leaves out the empty brackets of `[words][]`.
+            Tag::Link { link_type: LinkType::Collapsed, dest_url, .. } if self.text[whole.end..].starts_with("[]") => {
+                self.link(whole.start..whole.end + 2, dest_url.into_string());
+            }
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),
+            Tag::Image { link_type: LinkType::Inline, dest_url, .. } => {
+                // Hidden marks would move the pipes of a table.
+                if let Some(embed) = Embed::of(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell)) {
+                    self.figure(whole, Kind::Embed(embed));
+                }
+            }
+            Tag::Paragraph if self.open.is_empty() && source.eq_ignore_ascii_case("[toc]") => {
+                self.figure(whole, Kind::Contents);
+            }
+            Tag::FootnoteDefinition(_) => self.footnote(whole.start, "]:"),
             Tag::Heading { level, .. } => self.heading(whole, level as u8),
             Tag::Item => self.item(whole.start),
             Tag::BlockQuote(_) => self.quote(whole),
@@ -185,6 +229,27 @@ impl<'a> Walk<'a> {
         self.add(whole, kind);
     }
 
+    /// Adds something that is drawn in the place of its source.
+    fn figure(&mut self, whole: Range<usize>, kind: Kind) {
+        while self.spans.pop_if(|span| span.range.start >= whole.start).is_some() {}
+        self.mark(whole.clone(), Kind::Hidden, &whole);
+        self.add(whole, kind);
+    }
+
+    /// Adds the label of a footnote, if `[^label` and the closing mark stand at this position.
+    fn footnote(&mut self, start: usize, closing: &str) {
+        let Some(rest) = self.text[start..].strip_prefix("[^") else { return };
+        let is_end = |(_, letter): &(usize, char)| letter.is_whitespace() || "[]\\".contains(*letter);
+        let Some((length, _)) = rest.char_indices().take(LABEL_CHARS_MAX + 1).find(is_end) else { return };
+        if length > 0 && rest[length..].starts_with(closing) {
+            let label = start + 2..start + 2 + length;
+            let whole = start..label.end + closing.len();
+            self.mark(start..label.start, Kind::Hidden, &whole);
+            self.mark(label.end..whole.end, Kind::Hidden, &whole);
+            self.add(label, Kind::Footnote);
+        }
+    }
+
     fn link(&mut self, whole: Range<usize>, address: String) {
         // A link without words would vanish.
         if self.read > whole.start {
@@ -192,6 +257,26 @@ impl<'a> Walk<'a> {
             self.mark(self.read..whole.end, Kind::Hidden, &whole);
         }
         self.add(whole, Kind::Link(address));
+    }
+
+    /// Adds the addresses without marks that begin in these words (GFM, "Autolinks (extension)").
+    fn bare_links(&mut self, words: Range<usize>) {
+        let mut read = words.start;
+        for (at, _) in self.text[words.clone()].match_indices("http") {
+            let (start, rest) = (words.start + at, &self.text[words.start + at..]);
+            if start < read || !(rest.starts_with("http://") || rest.starts_with("https://")) {
+                continue;
+            }
+            let rest = &rest[..rest.floor_char_boundary(ADDRESS_BYTES_MAX)];
+            let mut address =
+                rest.split(|it: char| it.is_whitespace() || "<|".contains(it)).next().unwrap_or(rest);
+            address = address.trim_end_matches(['?', '!', '.', ',', ':', '*', '_', '~']);
+            if address.matches(')').count() > address.matches('(').count() {
+                address = address.strip_suffix(')').unwrap_or(address);
+            }
+            read = start + address.len();
+            self.add(start..read, Kind::Link(address.to_owned()));
+        }
     }
 
     fn heading(&mut self, whole: Range<usize>, level: u8) {
@@ -240,7 +325,9 @@ impl<'a> Walk<'a> {
         let outer = self.open.iter().filter(|tag| matches!(tag.to_end(), TagEnd::BlockQuote(_))).count();
         for line in lines::from(text, whole.start).take_while(|line| line.start < whole.end) {
             let lead = Prefix::of(&text[line.clone()]).lead;
-            if let Some((at, _)) = lead.match_indices('>').nth(outer) {
+            // A quote may begin behind the mark of an item.
+            let first = whole.start.checked_sub(line.start);
+            if let Some(at) = first.or_else(|| Some(lead.match_indices('>').nth(outer)?.0)) {
                 let sign = line.start + at..line.start + at + 1;
                 self.mark(sign.clone(), Kind::Bar, &sign);
                 self.add(line.start..line.start + lead.len(), Kind::Prefix);

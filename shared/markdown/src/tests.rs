@@ -4,6 +4,8 @@ use proptest::prelude::*;
 
 use super::*;
 
+mod specifications;
+
 const COMMANDS: [(&str, Command); 15] = [
     ("bold", Command::Bold),
     ("italic", Command::Italic),
@@ -40,12 +42,21 @@ fn seen(text: &str, selection: Selection) -> String {
             Kind::Bar => Some((range, "┃")),
             Kind::Rule => Some((range, "―")),
             Kind::Grid(_) => Some((range, "▦")),
+            Kind::Embed(_) => Some((range.end..range.end, "▣")),
+            Kind::Contents => Some((range.end..range.end, "☰")),
+            Kind::Footnote => Some((range.end..range.end, "ⁿ")),
+            Kind::Math => Some((range.end..range.end, "∑")),
             _ => None,
         })
         .collect();
-    signs.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
+    signs.sort_by_key(|(range, _)| std::cmp::Reverse((range.start, range.end)));
     let mut seen = text.to_owned();
-    signs.into_iter().for_each(|(range, sign)| seen.replace_range(range, sign));
+    let mut done = text.len();
+    for (range, sign) in signs {
+        // Hidden parts may overlap.
+        seen.replace_range(range.start..range.end.min(done), sign);
+        done = range.start;
+    }
     seen.replace('\n', "¶")
 }
 
@@ -59,7 +70,16 @@ fn the_cases_of_window_and_page_hold() {
             assert_eq!(is_markdown(before), after == "markdown", "{case}");
             continue;
         }
+        if name == "embed" {
+            assert_eq!(Embed::of(before).map_or("no rule".into(), |it| it.path("a/b")), after, "{case}");
+            continue;
+        }
         let (text, selection) = read(before);
+        if name == "block" {
+            let edit = insert_block(&text, selection, selection.range().end, "X").unwrap();
+            assert_eq!((edit.text, edit.selection), read(after), "{case}");
+            continue;
+        }
         if name == "outline" {
             let lines: Vec<_> =
                 outline(&text).iter().map(|it| format!("{} {}", it.level, it.words)).collect();
@@ -90,10 +110,20 @@ fn a_part_of_a_long_text_looks_as_in_the_whole_and_the_rest_is_not_parsed() {
     }
 }
 
+#[test]
+fn an_address_without_marks_is_a_link_without_the_signs_behind_it() {
+    let text = "(https://a.org/b_(c)), `http://d` [http://e](f) http://g.org/h_i_j.";
+    let links = spans(text, 0..0, None).into_iter().filter_map(|span| match span.kind {
+        Kind::Link(address) => Some(address),
+        _ => None,
+    });
+    assert_eq!(links.collect::<Vec<_>>(), ["https://a.org/b_(c)", "f", "http://g.org/h_i_j"]);
+}
+
 proptest! {
     #[test]
     fn any_text_has_spans_at_its_characters_and_splices_that_lead_to_the_new_text(
-        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===){0,24}",
+        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[){0,24}",
         ends in any::<[prop::sample::Index; 2]>(),
     ) {
         let [anchor, head] = ends.map(|end| text.floor_char_boundary(end.index(text.len() + 1)));

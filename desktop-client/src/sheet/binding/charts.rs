@@ -20,6 +20,7 @@ use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartEvent, ChartView, Content};
 use crate::sheet::selection::{Position, Selection, Step};
 use crate::ui::named::named;
+use crate::ui::pixels::Pixels;
 
 /// Time for which changes gather before the charts are drawn anew.
 const DRAW_WAIT: Duration = Duration::from_millis(50);
@@ -290,15 +291,6 @@ impl Binding {
     }
 }
 
-/// The pixels of a picture. Only the thread of the window may make a texture of them.
-struct Pixels {
-    bytes: glib::Bytes,
-    width: i32,
-    height: i32,
-    row_bytes: usize,
-    format: gdk::MemoryFormat,
-}
-
 /// Makes the picture of a chart, or says why there is none.
 fn picture(plot: Result<Plot, Unfit>, is_dark: bool, scale: i32) -> Result<Pixels, String> {
     let drawn = plot.and_then(|plot| Ok((plot.svg(is_dark)?, plot.size)));
@@ -310,20 +302,12 @@ fn picture(plot: Result<Plot, Unfit>, is_dark: bool, scale: i32) -> Result<Pixel
         tracing::warn!(%error, "no picture of a chart");
         tr(NO_LOADER).to_owned()
     })?;
-    Ok(Pixels {
-        bytes: picture.read_pixel_bytes(),
-        width: picture.width(),
-        height: picture.height(),
-        row_bytes: picture.rowstride() as usize,
-        format: if picture.has_alpha() { gdk::MemoryFormat::R8g8b8a8 } else { gdk::MemoryFormat::R8g8b8 },
-    })
+    Ok(Pixels::of(&picture))
 }
 
 fn content(made: Result<Pixels, String>) -> Content {
     match made {
-        Ok(Pixels { bytes, width, height, row_bytes, format }) => {
-            Content::Picture(gdk::MemoryTexture::new(width, height, format, &bytes, row_bytes).upcast())
-        }
+        Ok(pixels) => Content::Picture(pixels.texture()),
         Err(words) => Content::Words(words),
     }
 }

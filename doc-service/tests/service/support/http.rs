@@ -46,7 +46,16 @@ pub(crate) fn send(
     headers: &[(&str, &str)],
     body: Option<Value>,
 ) -> Answer {
-    let body = body.map(|body| body.to_string()).unwrap_or_default();
+    send_text(address, (method, path), headers, &body.map(|body| body.to_string()).unwrap_or_default())
+}
+
+/// The same with any body.
+pub(crate) fn send_text(
+    address: &str,
+    (method, path): (&str, &str),
+    headers: &[(&str, &str)],
+    body: &str,
+) -> Answer {
     let host = [("host", address)];
     let host = host.iter().filter(|_| headers.iter().all(|(name, _)| *name != "host"));
     let length = body.len();

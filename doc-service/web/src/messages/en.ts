@@ -1,5 +1,6 @@
 // English.
 
+import { en as figures } from './figures'
 import { en as formatting } from './formatting'
 import { grouped, listed } from './plain'
 import { en as team } from './team'
@@ -11,6 +12,7 @@ export type Unit = 'minute' | 'hour' | 'day' | 'week'
 
 export const en = {
   ...team,
+  figures,
 
   // The list
   documents: 'Documents',

@@ -1,6 +1,7 @@
 // Spanish.
 
 import type { Messages } from './en'
+import { es as figures } from './figures'
 import { es as formatting } from './formatting'
 import { grouped, listed } from './plain'
 import { es as team } from './team'
@@ -17,6 +18,7 @@ const UNITS = {
 
 export const es: Messages = {
   ...team,
+  figures,
 
   documents: 'Documentos',
   search: 'Buscar documentos',

@@ -21,6 +21,8 @@ import * as Y from 'yjs'
 import { messages } from '../messages'
 import { carets } from './carets'
 import { bindings } from './commands'
+import { Figures, figuresOf } from './figures'
+import { inserting } from './inserting'
 import type { Form } from './languages'
 import { live, showsSource } from './live'
 import { markdown } from './markdown'
@@ -51,6 +53,8 @@ const highlighting = HighlightStyle.define([
 
 /** Everything that the editor needs. */
 export interface EditorOptions {
+  /** The id of the document. */
+  id: string
   text: Y.Text
   awareness: Awareness
   /** The name of the text for screen readers. */
@@ -63,6 +67,7 @@ export interface EditorOptions {
 export class Editor {
   readonly view: EditorView
   readonly undoManager: Y.UndoManager
+  readonly figures: Figures
   private readonly language = new Compartment()
   private readonly rights = new Compartment()
   private readonly label = new Compartment()
@@ -73,6 +78,7 @@ export class Editor {
   constructor(options: EditorOptions) {
     const { text, awareness } = options
     this.undoManager = new Y.UndoManager(text)
+    this.figures = new Figures(options.id, () => this.view.requestMeasure())
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
     this.view = new EditorView({
       state: EditorState.create({
@@ -89,6 +95,7 @@ export class Editor {
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
           carets(text, awareness),
+          figuresOf.of(this.figures),
           highlightSpecialChars(),
           drawSelection(),
           dropCursor(),
@@ -172,6 +179,7 @@ const look = (name: string): Extension => EditorView.editorAttributes.of({ class
 const prose: Extension = [
   look('prose'),
   live,
+  inserting,
   EditorView.contentAttributes.of({ spellcheck: 'true', autocorrect: 'on', autocapitalize: 'sentences' }),
   markdown,
   // Stronger than the editor's own keys, which select syntax.

@@ -96,6 +96,7 @@ class TextPage {
     connection: TextConnection,
   ) {
     this.editor = new Editor({
+      id: document.id,
       text: connection.doc.getText(CONTENT),
       awareness: connection.provider.awareness,
       label: document.title,
@@ -130,6 +131,7 @@ class TextPage {
 
   close(): void {
     this.panes.close()
+    this.editor.figures.close()
     this.editor.view.destroy()
   }
 }

@@ -6,6 +6,7 @@ import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
 import { gridRow, type Span, spansOf } from './marks'
+import { ContentsWidget, EmbedWidget, MathWidget } from './widgets'
 
 /** True in the source view, which shows all marks. */
 export const showsSource = Facet.define<boolean, boolean>({ combine: values => values.includes(true) })
@@ -103,6 +104,17 @@ class LivePreview {
       else if (kind === 'task' || kind === 'done') {
         const widget = new TaskBox(kind === 'done', doc.sliceString(to, doc.lineAt(to).to).trim() || '…')
         all.push(Decoration.replace({ widget }).range(from, to))
+      } else if (kind === 'embed' || kind === 'contents') {
+        const widget = span.embed === undefined ? new ContentsWidget() : new EmbedWidget(...span.embed)
+        if (carets !== null) all.push(Decoration.widget({ widget, side: 1 }).range(to))
+      } else if (kind === 'math') {
+        // A plugin may not replace the end of a line.
+        const first = doc.lineAt(from)
+        all.push(Decoration.replace({ widget: new MathWidget(doc.sliceString(from, to)) }).range(from, Math.min(to, first.to)))
+        for (const line of linesOf(span).filter(line => line.from > from)) {
+          hide(line.from, Math.min(to, line.to))
+          if (line.to <= to) style(line, 'md-gone')
+        }
       } else if (kind === 'codeBlock' || kind === 'table') {
         for (const line of linesOf(span)) style(line, kind === 'table' ? 'md-table' : 'is-code')
       } else if (kind === 'grid') {

@@ -8,6 +8,7 @@ import { keymap } from '@codemirror/view'
 import type { Parser } from '@lezer/common'
 import { type MarkdownParser, parseCode } from '@lezer/markdown'
 import { LANGUAGES } from './languages'
+import { syntax } from './syntax'
 
 /** Returns the parser for a block of code. Its language is loaded when the first block needs it. */
 function codeParser(info: string): Parser | null {
@@ -15,7 +16,10 @@ function codeParser(info: string): Parser | null {
   return found === null ? null : (found.support?.language.parser ?? ParseContext.getSkippingParser(found.load()))
 }
 
-const parser = (markdownLanguage.parser as MarkdownParser).configure(parseCode({ codeParser }))
+/** The parser without those of code. */
+export const proseParser = (markdownLanguage.parser as MarkdownParser).configure(syntax)
+
+const parser = proseParser.configure(parseCode({ codeParser }))
 
 /** Everything that a Markdown text needs. */
 export const markdown = new LanguageSupport(new Language(markdownLanguage.data, parser, [], 'markdown'), [

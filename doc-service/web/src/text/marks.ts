@@ -4,17 +4,25 @@
 import { syntaxTree } from '@codemirror/language'
 import type { EditorState, Line } from '@codemirror/state'
 import type { SyntaxNode } from '@lezer/common'
+import { embedOf } from './embeds'
 import { prefixOf } from './lists'
 import { type Align, alignOf, cellsOf, contentOf } from './tables'
 
 /** Longest table that is drawn. All its rows are read after each key. */
 const GRID_CHARS_MAX = 32_000
 
+type Mark = 'hidden' | 'blank' | 'bullet' | 'task' | 'done' | 'bar' | 'rule'
+type Block = 'codeBlock' | 'table' | 'grid'
+/** `math` is drawn in the place of its source, and the others behind theirs. */
+type Drawn = 'embed' | 'contents' | 'math' | 'mathSource'
+
 /** A part of the source, and its look. `hidden` takes no room, and `blank` leaves its room empty. */
 export interface Span {
   from: number
   to: number
-  kind: 'hidden' | 'blank' | 'bullet' | 'task' | 'done' | 'bar' | 'rule' | 'prefix' | 'code' | 'codeBlock' | 'table' | 'grid'
+  kind: Mark | Block | Drawn | 'prefix' | 'code' | 'footnote'
+  /** The address and the words of an embed. */
+  embed?: [string, string]
 }
 
 /** Returns the spans in a part of a text. `carets` are the ends of the selections, or `null` for the source view. */
@@ -45,7 +53,8 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
         const line = doc.lineAt(from)
         const words = line.to - doc.sliceString(to, line.to).trimStart().length
         if (from === owner.from) return mark('hidden', from, words < line.to ? words : from, line)
-        return mark('hidden', line.from + doc.sliceString(line.from, from).trimEnd().length, to, line)
+        const end = line.from + doc.sliceString(line.from, from).trimEnd().length
+        return end > owner.firstChild!.to ? mark('hidden', end, to, line) : undefined
       }
       case 'Link':
       case 'Autolink': {
@@ -56,6 +65,28 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
         mark('hidden', from, open.to, node)
         return mark('hidden', close.from, to, node)
       }
+      case 'Image': {
+        const embed = imageOf(node, (from, to) => doc.sliceString(from, to))
+        // Hidden marks would move the pipes of a table.
+        if (embedOf(embed[0]) === null || owner.name === 'TableCell') return
+        mark('hidden', from, to)
+        spans.push({ from, to, kind: 'embed', embed })
+        return false
+      }
+      case 'Paragraph':
+        if (to - from !== CONTENTS.length || !isContents(node, doc.sliceString(from, to))) return
+        mark('hidden', from, to)
+        spans.push({ from, to, kind: 'contents' })
+        return false
+      case 'FootnoteLabel':
+      case 'FootnoteReference': {
+        const end = to - (name === 'FootnoteLabel' ? 2 : 1)
+        mark('hidden', from, from + 2, node)
+        mark('hidden', end, to, node)
+        return spans.push({ from: from + 2, to: end, kind: 'footnote' })
+      }
+      case 'Math':
+        return spans.push({ from, to, kind: isShown(node) ? 'mathSource' : 'math' })
       case 'QuoteMark': {
         const line = doc.lineAt(from)
         spans.push({ from: line.from, to: line.from + prefixOf(line.text).lead.length, kind: 'prefix' })
@@ -86,6 +117,19 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
   }
   tree.iterate({ from, to, enter: ({ node }) => enter(node) !== false })
   return spans
+}
+
+const CONTENTS = '[toc]'
+
+/** True for the paragraph that stands for the table of contents. */
+export const isContents = (paragraph: SyntaxNode, source: string): boolean =>
+  paragraph.parent?.name === 'Document' && source.toLowerCase() === CONTENTS
+
+/** Returns the address and the words of `![words](address)`. */
+export function imageOf(image: SyntaxNode, slice: (from: number, to: number) => string): [string, string] {
+  const [open, close] = image.getChildren('LinkMark')
+  const url = image.getChildren('URL').find(url => close !== undefined && url.from > close.from)
+  return [url ? slice(url.from, url.to).replace(/^<|>$/g, '') : '', open && close ? slice(open.to, close.from) : '']
 }
 
 /** True if each row begins with a pipe and has as many cells as the head. */

@@ -18,12 +18,12 @@ export interface Heading {
 }
 
 /** Returns the first headings that have words. */
-export function outline(state: EditorState): Heading[] {
-  const tree = ensureSyntaxTree(state, state.doc.length, PARSE_MS) ?? syntaxTree(state)
+export function outline(state: EditorState, parseMs = PARSE_MS): Heading[] {
+  const tree = ensureSyntaxTree(state, state.doc.length, parseMs) ?? syntaxTree(state)
   const headings: Heading[] = []
   tree.iterate({
     enter: ({ name, from, to }) => {
-      if (headings.length === HEADINGS_MAX || name === 'Paragraph') return false
+      if (headings.length === HEADINGS_MAX || name === 'Paragraph' || name === 'Table') return false
       if (!/Heading\d$/.test(name)) return true
       const words = spansOf(state, from, to, [], tree)
         .filter(span => span.from >= from && span.to <= to && (span.kind === 'hidden' || span.kind === 'blank'))

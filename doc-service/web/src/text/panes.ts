@@ -9,6 +9,7 @@ import { type IconName, icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
 import { commands, KEYS } from './commands'
 import type { Editor } from './editor'
+import { chooseFromSheet, choosePictures } from './inserting'
 import type { Form } from './languages'
 import { tick } from './live'
 import { outline } from './outline'
@@ -71,7 +72,7 @@ export class Panes {
     canWrite: boolean,
   ) {
     const { view, undoManager } = editor
-    this.preview = new Preview(canWrite ? position => this.tick(position) : undefined)
+    this.preview = new Preview(canWrite ? position => this.tick(position) : undefined, editor.figures)
     const tool = (name: IconName, label: string, run: Command, key?: string): HTMLButtonElement =>
       h(
         'button',
@@ -92,6 +93,8 @@ export class Panes {
       'div',
       { class: 'tools formats', role: 'group', 'aria-label': messages.formats },
       ...FORMATS.map(([name, label]) => tool(name, label, commands[name], keyOf(KEYS[name]))),
+      tool('picture', messages.picture, choosePictures),
+      tool('fromSheet', messages.figures.fromSheet, chooseFromSheet),
     )
     this.modes = new Map(
       MODES.map(([mode, name]) => [

@@ -3,12 +3,16 @@
 // Only the elements below are made, and text is set as text. HTML in a document is shown as it was written,
 // and nothing is loaded from other addresses.
 
-import { markdownLanguage } from '@codemirror/lang-markdown'
 import type { SyntaxNode, Tree } from '@lezer/common'
 import { classHighlighter, highlightCode } from '@lezer/highlight'
 import { messages } from '../messages'
 import { h } from '../ui/dom'
+import { embedOf } from './embeds'
+import type { Figures } from './figures'
 import { LANGUAGES } from './languages'
+import { proseParser } from './markdown'
+import { imageOf, isContents } from './marks'
+import { contentsElement, mathElement } from './parts'
 
 /** Addresses that a link may have. */
 const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
@@ -48,6 +52,7 @@ const HIDDEN = new Set([
   'CodeMark',
   'LinkMark',
   'LinkReference',
+  'FootnoteLabel',
   'TableDelimiter',
   'CodeInfo',
 ])
@@ -65,12 +70,15 @@ export class Preview {
   private blocks = new Map<string, HTMLElement[]>()
 
   /** `tick` changes the task at this position in the source. Without it, tasks can only be read. */
-  constructor(private readonly tick?: (position: number) => void) {}
+  constructor(
+    private readonly tick?: (position: number) => void,
+    private readonly figures?: Figures,
+  ) {}
 
   /** Shows this text. */
   show(source: string): void {
-    const tree = markdownLanguage.parser.parse(source)
-    const render = new Renderer(source, linksIn(tree, source), this.tick !== undefined)
+    const tree = proseParser.parse(source)
+    const render = new Renderer(source, linksIn(tree, source), this.tick !== undefined, this.figures)
     const known = this.blocks
     this.blocks = new Map()
     const shown: HTMLElement[] = []
@@ -83,6 +91,9 @@ export class Preview {
       this.blocks.set(text, [...(this.blocks.get(text) ?? []), element])
       shown.push(element)
     }
+    const headings = shown.filter(block => /^H\d$/.test(block.tagName) && block.textContent?.trim())
+    const entries = headings.map(heading => ({ level: Number(heading.tagName[1]), words: heading.textContent?.trim() ?? '' }))
+    for (const place of render.contents) place.append(contentsElement(entries, index => this.scrollTo(headings[index])))
     if (shown.length === 0) shown.push(h('p', { class: 'quiet' }, messages.nothingToRead))
     if (shown.length !== this.element.children.length || shown.some((one, at) => this.element.children[at] !== one)) {
       this.element.replaceChildren(...shown)
@@ -105,14 +116,18 @@ export class Preview {
     this.element.querySelector<HTMLElement>(`[data-from="${from}"] [data-at="${at}"]`)?.focus()
   }
 
-  /** Scrolls to the heading that a link such as `#first-steps` names. No tab opens, and the address stays. */
+  /** Scrolls to the footnote or heading that a link such as `#first-steps` names. No tab opens, and the address stays. */
   private followInside(event: MouseEvent): void {
     const address = (event.target as Element).closest('a')?.getAttribute('href') ?? ''
     if (!address.startsWith('#')) return
     event.preventDefault()
-    const heading = this.headings().get(nameOf(address))
-    if (heading === undefined) return
-    this.element.scrollTop += heading.getBoundingClientRect().top - this.element.getBoundingClientRect().top - 16
+    const note = [...this.element.querySelectorAll<HTMLElement>('[data-note]')].find(it => `#${it.dataset.note}` === address)
+    this.scrollTo(note ?? this.headings().get(nameOf(address)))
+  }
+
+  private scrollTo(element?: Element): void {
+    if (element === undefined) return
+    this.element.scrollTop += element.getBoundingClientRect().top - this.element.getBoundingClientRect().top - 16
   }
 
   /** Returns the headings by their names in links. Of two equal names, the second one ends with `-1`. */
@@ -129,10 +144,14 @@ export class Preview {
 }
 
 class Renderer {
+  /** The places of tables of contents. They are filled when all headings are known. */
+  readonly contents: HTMLElement[] = []
+
   constructor(
     private readonly source: string,
     private readonly links: Map<string, string>,
     private readonly canTick: boolean,
+    private readonly figures?: Figures,
   ) {}
 
   /** Returns the element of a block, or `null` if it is not shown. */
@@ -144,6 +163,11 @@ class Renderer {
   private node(node: SyntaxNode): Node | null {
     const { name } = node
     if (HIDDEN.has(name)) return null
+    if (name === 'Paragraph' && isContents(node, this.text(node))) {
+      const place = h('div')
+      this.contents.push(place)
+      return place
+    }
     const tag = TAGS[name]
     if (tag === 'hr' || tag === 'br') return h(tag)
     if (tag !== undefined) return this.inside(h(tag), node)
@@ -173,6 +197,15 @@ class Renderer {
         return this.link(node)
       case 'Image':
         return this.image(node)
+      case 'Math':
+        return mathElement(this.text(node))
+      case 'FootnoteReference':
+        return noteLink(this.text(node).slice(2, -1), 'mark', 'note')
+      case 'Footnote': {
+        const link = noteLink(this.text(node.firstChild!).slice(2, -2), 'note', 'mark')
+        link.title = messages.figures.backToText
+        return h('div', { class: 'footnote' }, link, this.inside(h('div'), node))
+      }
       case 'Escape':
         return document.createTextNode(this.text(node).slice(1))
       case 'Entity':
@@ -267,18 +300,22 @@ class Renderer {
     return element
   }
 
-  /** A picture would be loaded from another address. A link to it stands in its place. */
+  /** In the place of a picture of another server stands a link to it. */
   private image(node: SyntaxNode): HTMLElement {
-    const [open, close] = node.getChildren('LinkMark')
-    const url = node.getChild('URL')
-    const name = (open !== undefined && close !== undefined ? this.source.slice(open.to, close.from) : '') || messages.picture
-    const address = url === null ? '' : this.text(url)
+    const [address, words] = imageOf(node, (from, to) => this.source.slice(from, to))
+    const embed = embedOf(address, this.figures?.text)
+    if (embed !== null && this.figures !== undefined) return this.figures.element(embed, words)
+    const name = words || messages.picture
     if (!LINKS.test(address)) return h('span', {}, name)
     return h('a', { href: address, class: 'picture', target: '_blank', rel: 'noopener noreferrer' }, name)
   }
 
   private readonly text = (node: SyntaxNode): string => this.source.slice(node.from, node.to)
 }
+
+/** Makes the label of a footnote, which leads from its mark in the text to the note, or back. */
+const noteLink = (label: string, here: string, there: string): HTMLElement =>
+  h('sup', { 'data-note': `${here}:${label}` }, h('a', { href: `#${there}:${label}` }, label))
 
 /** Returns the name of a heading in links, as GitHub makes it: `First steps!` is `first-steps`. */
 function nameOf(heading: string): string {

@@ -1,6 +1,6 @@
-// A sentence over the grid that stays for a while.
+// A sentence over a document that stays for a while.
 
-import { fill, h } from '../ui/dom'
+import { fill, h } from './dom'
 
 /** Time for which a sentence stays, milliseconds. A long one stays longer: it may give back what somebody typed. */
 const NOTICE_MS_MIN = 6_000

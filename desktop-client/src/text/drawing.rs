@@ -1,0 +1,207 @@
+//! The layout of a figure.
+
+use gtk::graphene::{Point, Rect};
+use gtk::prelude::*;
+use gtk::{gdk, pango};
+use relm4::gtk;
+use rustidocs_sheet::style::Align;
+use serde::Deserialize;
+
+use super::tags::{LINE, SHADE};
+use crate::i18n::tr;
+
+/// Room around the words of a cell or a message, pixels: at the sides, and above and below.
+const PADDING: [f32; 2] = [12.0, 6.0];
+/// Width at which the words of a cell wrap, pixels.
+const CELL_WIDTH_MAX: i32 = 240;
+/// Indentation of each level in a table of contents, pixels.
+const LEVEL_INDENT: f32 = 20.0;
+/// Room below a figure, pixels.
+const GAP: f32 = 6.0;
+
+/// The content of a figure.
+pub(super) enum Figure {
+    /// The reason why there is none.
+    Words(String),
+    /// With its width and height, pixels.
+    Picture(gdk::Texture, [f32; 2]),
+    Cells(Excerpt),
+    /// The levels and the words of the headings.
+    Contents(Vec<(u8, String)>),
+}
+
+/// The answer of `GET /documents/{id}/excerpts/{range}`.
+#[derive(Deserialize)]
+pub(super) struct Excerpt {
+    pub(super) range: String,
+    pub(super) lasting_range: String,
+    rows: Vec<Vec<ExcerptCell>>,
+    is_cut: bool,
+}
+
+#[derive(Deserialize)]
+struct ExcerptCell {
+    text: String,
+    align: Align,
+    bold: bool,
+}
+
+/// The colour of words.
+#[derive(Debug, Clone, Copy)]
+enum Ink {
+    Text,
+    Quiet,
+    /// A link to the heading with this number.
+    Link(usize),
+}
+
+/// The parts of a figure at their places.
+#[derive(Debug, Default)]
+pub(super) struct Drawing {
+    /// The room that it needs, pixels.
+    pub(super) height: f32,
+    picture: Option<(gdk::Texture, Rect)>,
+    areas: Vec<(Rect, gdk::RGBA)>,
+    words: Vec<(Point, pango::Layout, Ink)>,
+}
+
+impl Drawing {
+    /// Lays out a figure for a column of this width.
+    pub(super) fn of(figure: &Figure, is_stale: bool, view: &gtk::Widget, width: i32) -> Drawing {
+        let (mut drawing, width) = (Drawing::default(), width.max(CELL_WIDTH_MAX));
+        let mut caption = Vec::new();
+        match figure {
+            Figure::Words(words) => drawing.message(view, words, width),
+            Figure::Contents(headings) if headings.is_empty() => {
+                drawing.message(view, tr("This text has no headings yet."), width);
+            }
+            Figure::Contents(headings) => drawing.contents(view, headings, width),
+            Figure::Picture(texture, [across, down]) => {
+                let fit = (width as f32 / across).min(1.0);
+                drawing.height = (down * fit).round();
+                let area = Rect::new(0.0, 0.0, (across * fit).round(), drawing.height);
+                drawing.picture = Some((texture.clone(), area));
+            }
+            Figure::Cells(excerpt) => {
+                let has_room = drawing.cells(view, &excerpt.rows, width as f32);
+                caption.push(&excerpt.range[..]);
+                caption.extend((excerpt.is_cut || !has_room).then(|| tr("Only a part is shown")));
+            }
+        }
+        caption.extend(is_stale.then(|| tr("Offline: this may be out of date")));
+        if !caption.is_empty() {
+            let caption =
+                layout(view, &caption.join(" · "), width, Some(pango::AttrFloat::new_scale(0.8).into()));
+            drawing.height += 3.0;
+            drawing.line(0.0, caption, Ink::Quiet);
+        }
+        drawing.height += GAP;
+        drawing
+    }
+
+    /// Draws it with its upper left corner at a point.
+    pub(super) fn draw(&self, view: &gtk::Widget, snapshot: &gtk::Snapshot, corner: &Point) {
+        let style = view.style_context();
+        snapshot.save();
+        snapshot.translate(corner);
+        self.picture.iter().for_each(|(texture, area)| snapshot.append_texture(texture, area));
+        self.areas.iter().for_each(|(area, color)| snapshot.append_color(color, area));
+        for (place, layout, ink) in &self.words {
+            let color = match ink {
+                Ink::Text => style.color(),
+                Ink::Quiet => style.color().with_alpha(0.6),
+                Ink::Link(_) => style.lookup_color("accent_color").unwrap_or(style.color()),
+            };
+            snapshot.save();
+            snapshot.translate(place);
+            snapshot.append_layout(layout, &color);
+            snapshot.restore();
+        }
+        snapshot.restore();
+    }
+
+    /// Returns the number of the heading whose entry is at this distance from the upper left corner.
+    pub(super) fn heading_at(&self, x: f32, y: f32) -> Option<usize> {
+        self.words.iter().find_map(|(place, layout, ink)| {
+            let (Ink::Link(heading), (width, height)) = (ink, layout.pixel_size()) else { return None };
+            let area = Rect::new(place.x(), place.y(), width as f32, height as f32);
+            area.contains_point(&Point::new(x, y)).then_some(*heading)
+        })
+    }
+
+    fn line(&mut self, x: f32, layout: pango::Layout, ink: Ink) {
+        let top = self.height;
+        self.height += layout.pixel_size().1 as f32;
+        self.words.push((Point::new(x, top), layout, ink));
+    }
+
+    fn message(&mut self, view: &gtk::Widget, words: &str, width: i32) {
+        self.height = PADDING[1];
+        self.line(PADDING[0], layout(view, words, width - 2 * PADDING[0] as i32, None), Ink::Quiet);
+        self.height += PADDING[1];
+        self.areas.push((Rect::new(0.0, 0.0, width as f32, self.height), SHADE));
+    }
+
+    fn contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
+        let top = headings.iter().map(|(level, _)| *level).min().unwrap_or(1);
+        for (number, (level, words)) in headings.iter().enumerate() {
+            let x = PADDING[0] + f32::from(level - top) * LEVEL_INDENT;
+            self.height += 3.0;
+            self.line(x, layout(view, words, width - x as i32, None), Ink::Link(number));
+        }
+        self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
+    }
+
+    /// Adds the columns that fit. Returns false if some do not.
+    fn cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32) -> bool {
+        let cell = |cell: &ExcerptCell| {
+            let bold = cell.bold.then(|| pango::AttrInt::new_weight(pango::Weight::Bold).into());
+            (layout(view, &cell.text, CELL_WIDTH_MAX, bold), cell.align)
+        };
+        let rows: Vec<Vec<_>> = rows.iter().map(|row| row.iter().map(cell).collect()).collect();
+        let (columns, mut edges) = (rows.first().map_or(0, Vec::len), vec![0.0]);
+        for column in 0..columns {
+            let widest = rows.iter().filter_map(|row| Some(row.get(column)?.0.pixel_size().0)).max();
+            let right = edges[column] + widest.unwrap_or(0) as f32 + 2.0 * PADDING[0];
+            if right > width && column > 0 {
+                break;
+            }
+            edges.push(right);
+        }
+        let right = edges[edges.len() - 1];
+        self.areas.push((Rect::new(0.0, 0.0, right, 1.0), LINE));
+        for row in rows {
+            let mut height = 0;
+            for ((layout, align), sides) in row.into_iter().zip(edges.windows(2)) {
+                let free = sides[1] - sides[0] - 2.0 * PADDING[0] - layout.pixel_size().0 as f32;
+                let before = match align {
+                    Align::Left => 0.0,
+                    Align::Center => (free / 2.0).round(),
+                    Align::Right => free,
+                };
+                height = height.max(layout.pixel_size().1);
+                self.words.push((
+                    Point::new(sides[0] + PADDING[0] + before, self.height + PADDING[1]),
+                    layout,
+                    Ink::Text,
+                ));
+            }
+            self.height += height as f32 + 2.0 * PADDING[1];
+            self.areas.push((Rect::new(0.0, self.height, right + 1.0, 1.0), LINE));
+        }
+        self.areas.extend(edges.iter().map(|x| (Rect::new(*x, 0.0, 1.0, self.height), LINE)));
+        edges.len() > columns
+    }
+}
+
+/// Lays out words that wrap at a width, pixels.
+fn layout(view: &gtk::Widget, words: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
+    let layout = view.create_pango_layout(Some(&words.replace('\0', "\u{FFFD}")));
+    let attributes = pango::AttrList::new();
+    look.into_iter().for_each(|look| attributes.insert(look));
+    layout.set_attributes(Some(&attributes));
+    layout.set_auto_dir(false);
+    layout.set_wrap(pango::WrapMode::WordChar);
+    layout.set_width(width * pango::SCALE);
+    layout
+}

@@ -1,0 +1,145 @@
+//! Ranges and charts of a workbook as they stand in texts.
+
+use axum::http::StatusCode;
+use rustidocs_calc::Values;
+use rustidocs_markdown::Embed;
+use rustidocs_sheet::style::Align;
+use rustidocs_sheet::{Axis, CellRange, ChartKind, Dimension, Sheet, Workbook};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::Problem;
+
+/// Most rows and columns of an excerpt. Every reader of the text asks for it again and again.
+const ROWS_MAX: usize = 100;
+const COLUMNS_MAX: usize = 26;
+
+/// Most characters that are shown of one cell.
+const CELL_CHARS_MAX: usize = 500;
+
+/// Cells as people see them. Hidden rows and columns are left out.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Excerpt {
+    /// The present address of the cells, with their sheet.
+    pub range: String,
+    /// A range that means these cells also after rows or columns have moved.
+    pub lasting_range: String,
+    /// At most 100 rows of at most 26 cells.
+    pub rows: Vec<Vec<ExcerptCell>>,
+    /// True if the range has more rows or columns.
+    pub is_cut: bool,
+}
+
+/// A cell of an excerpt.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct ExcerptCell {
+    /// Its formatted value.
+    pub text: String,
+    /// The alignment of the text.
+    pub align: Align,
+    /// True for bold letters.
+    pub bold: bool,
+}
+
+/// The charts of a workbook.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Charts {
+    /// In the order of their sheets.
+    pub charts: Vec<ListedChart>,
+}
+
+/// A chart that can stand in a text.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ListedChart {
+    /// Its title, or else its sheet and its cells.
+    pub title: String,
+    /// Its kind.
+    pub kind: ChartKind,
+    /// The address of its picture.
+    pub address: String,
+}
+
+/// Finds the cells of a lasting range: `@` and the ids of the sheet and of two corners, with colons between.
+/// Returns `None` for another address. Like that of a chart, the range shrinks when its edge is deleted.
+pub(super) fn lasting<'w>(
+    workbook: &'w Workbook,
+    address: &str,
+) -> Option<Result<(&'w Sheet, CellRange), Problem>> {
+    let [sheet, top, left, bottom, right] = address.strip_prefix('@')?.split(':').collect::<Vec<_>>()[..]
+    else {
+        return None;
+    };
+    let span = |lines: &Dimension, one, other| lines.span(lines.line(one)?, lines.line(other)?);
+    let found = workbook.sheet(sheet).and_then(|sheet| {
+        let (first_row, last_row) = span(sheet.rows(), top, bottom)?;
+        let (first_col, last_col) = span(sheet.cols(), left, right)?;
+        Some((sheet, CellRange { first_row, first_col, last_row, last_col }))
+    });
+    Some(found.ok_or_else(|| Problem::new(StatusCode::CONFLICT, "cells_deleted", "these cells were deleted")))
+}
+
+/// Returns the lasting range of these cells, unless an id of another program has a colon.
+pub(super) fn lasting_range(sheet: &Sheet, range: CellRange) -> Option<String> {
+    let (first, last) =
+        (sheet.key_at(range.first_row, range.first_col)?, sheet.key_at(range.last_row, range.last_col)?);
+    let (rows, cols) = (sheet.rows(), sheet.cols());
+    let ids = [rows.id(first.row), cols.id(first.col), rows.id(last.row), cols.id(last.col)].join(":");
+    Some(format!("@{}:{ids}", sheet.id())).filter(|range| range.matches(':').count() == 4)
+}
+
+/// Returns the rows of an excerpt, and true if the range has more.
+pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec<ExcerptCell>>, bool) {
+    let seen = |axis: Axis, first: usize, last: usize, most: usize| {
+        let lines = sheet.dimension(axis);
+        let mut seen = (first..=last).filter(|at| lines.at(*at).is_some_and(|line| lines.is_seen(line)));
+        (seen.by_ref().take(most).collect::<Vec<_>>(), seen.next().is_some())
+    };
+    let (rows, has_more_rows) = seen(Axis::Row, range.first_row, range.last_row, ROWS_MAX);
+    let (cols, has_more_cols) = seen(Axis::Col, range.first_col, range.last_col, COLUMNS_MAX);
+    let cell = |row, col| {
+        let rendered = values.render(sheet, sheet.key_at(row, col)?)?;
+        let mut text = rendered.text;
+        if let Some((end, _)) = text.char_indices().nth(CELL_CHARS_MAX) {
+            text.replace_range(end.., "…");
+        }
+        Some(ExcerptCell { text, align: rendered.align, bold: rendered.bold })
+    };
+    let row = |row: &usize| cols.iter().map(|col| cell(*row, *col).unwrap_or_default()).collect();
+    (rows.iter().map(row).collect(), has_more_rows || has_more_cols)
+}
+
+/// Lists the charts of the workbook with this id.
+pub(super) fn charts(workbook: &Workbook, document: &str) -> Charts {
+    let all =
+        workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |(id, chart)| (sheet, id, chart)));
+    let charts = all.map(|(sheet, id, chart)| {
+        let cells =
+            || format!("{} {}", sheet.name(), chart.range(sheet).map(|it| it.name()).unwrap_or_default());
+        ListedChart {
+            title: if chart.title.is_empty() { cells() } else { chart.title.clone() },
+            kind: chart.kind,
+            address: Embed::Chart { document: document.to_owned(), chart: id.to_owned() }.address(),
+        }
+    });
+    Charts { charts: charts.collect() }
+}
+
+/// Draws the chart with this id as SVG.
+pub(super) fn chart(
+    workbook: &Workbook,
+    values: &Values,
+    id: &str,
+    is_dark: bool,
+) -> Result<String, Problem> {
+    let found = workbook.sheets().iter().find_map(|sheet| Some((sheet, sheet.chart(id)?)));
+    let deleted = || Problem::new(StatusCode::CONFLICT, "chart_deleted", "this chart was deleted");
+    let (sheet, chart) = found.ok_or_else(deleted)?;
+    let svg = values.plot(sheet, chart).and_then(|plot| plot.svg(is_dark));
+    let svg = svg.map_err(|why| Problem::new(StatusCode::CONFLICT, why.code(), why))?;
+    // The picture names its size in its own units, which are finer than pixels.
+    let [width, height] = chart.size;
+    Ok(match svg.split_once(" viewBox=") {
+        Some((_, rest)) => format!(r#"<svg width="{width}" height="{height}" viewBox={rest}"#),
+        None => svg,
+    })
+}

@@ -1,0 +1,163 @@
+// Pictures, and ranges and charts of sheets, as elements. Those on the screen are loaded, and kept up to date.
+
+import { Facet } from '@codemirror/state'
+import { isAway, RequestError, requestBlob } from '../api'
+import { messages } from '../messages'
+import { fill, h } from '../ui/dom'
+import type { Embed } from './embeds'
+
+/** Time after which a range or a chart is asked for again, and the same after a refusal. */
+const REFRESH_MS = 2_000
+const RETRY_MS = 15_000
+const TICK_MS = 500
+
+/** Most requests at the same time. A browser has six connections to a service. */
+const LOADING_MAX = 3
+
+/** Most figures that are kept, besides those in the page. */
+const KEPT_MAX = 100
+
+/** The answer of `GET /documents/{id}/excerpts/{range}`. */
+export interface Excerpt {
+  range: string
+  lasting_range: string
+  rows: { text: string; align: string; bold: boolean }[][]
+  is_cut: boolean
+}
+
+/** What a figure shows: the address of a picture, cells, or the reason why there is nothing. */
+type Content = { picture: string } | { cells: Excerpt } | { words: string }
+
+interface Known {
+  embed: Embed
+  content: Content
+  /** The answer that it was made of. An equal one changes nothing. */
+  answer: string
+  /** True if it may be out of date, because the service does not answer. */
+  isStale: boolean
+  /** The time of the next request, as `performance.now`. */
+  due: number
+  /** The elements that show it, with the words for those who cannot see it. */
+  elements: Map<HTMLElement, string>
+}
+
+/** The figures of the text in an editor. */
+export const figuresOf = Facet.define<Figures, Figures | undefined>({ combine: all => all[0] })
+
+/** The figures of one text. */
+export class Figures {
+  private readonly known = new Map<string, Known>()
+  private readonly timer = setInterval(() => this.loadDue(), TICK_MS)
+  private loading = 0
+
+  /** `changed` is called when the size of an element may have changed. */
+  constructor(
+    readonly text: string,
+    private readonly changed: () => void,
+  ) {}
+
+  /** Makes an element that shows something as long as it is in the page. */
+  element(embed: Embed, words: string): HTMLElement {
+    const content = { words: messages.figures.loading }
+    const known = this.known.get(embed.path) ?? { embed, content, answer: '', isStale: false, due: 0, elements: new Map() }
+    this.known.set(embed.path, known)
+    const element = h('span', { class: `figure is-${embed.kind}` })
+    known.elements.set(element, words)
+    this.draw(known, element, words)
+    if (known.due === 0) setTimeout(() => this.loadDue())
+    return element
+  }
+
+  close(): void {
+    clearInterval(this.timer)
+    for (const { content } of this.known.values()) release(content)
+    this.known.clear()
+  }
+
+  private loadDue(): void {
+    for (const [path, known] of this.known) {
+      for (const element of known.elements.keys()) if (!element.isConnected) known.elements.delete(element)
+      if (known.elements.size === 0 && this.known.size > KEPT_MAX) {
+        release(known.content)
+        this.known.delete(path)
+      }
+      const isNear = (element: HTMLElement): boolean => {
+        const { top, bottom, height } = element.getBoundingClientRect()
+        // A text that is read may be printed, so all its figures are loaded once.
+        return height > 0 && (known.due === 0 || (bottom > -innerHeight && top < 2 * innerHeight))
+      }
+      const isDue = this.loading < LOADING_MAX && !document.hidden && known.due <= performance.now()
+      if (isDue && [...known.elements.keys()].some(isNear)) void this.load(known)
+    }
+  }
+
+  private async load(known: Known): Promise<void> {
+    const { kind, path, document } = known.embed
+    const before = { ...known }
+    const isDark = matchMedia('(prefers-color-scheme: dark)').matches
+    known.due = Number.POSITIVE_INFINITY
+    this.loading++
+    try {
+      const query = kind === 'picture' ? '' : `?locale=${encodeURIComponent(navigator.language)}&dark=${isDark}`
+      const blob = await requestBlob(path + query, document)
+      const answer = kind === 'picture' ? path : await blob.text()
+      if (answer !== known.answer)
+        known.content = kind === 'range' ? { cells: JSON.parse(answer) } : { picture: await decoded(blob) }
+      Object.assign(known, { answer, isStale: false })
+      if (kind !== 'picture') known.due = performance.now() + REFRESH_MS
+    } catch (error) {
+      known.isStale = isAway(error) && known.answer !== ''
+      if (!known.isStale) Object.assign(known, { answer: '', content: { words: reason(error, kind) } })
+      known.due = performance.now() + (isAway(error) ? REFRESH_MS : RETRY_MS)
+    }
+    this.loading--
+    if (known.content !== before.content || known.isStale !== before.isStale) {
+      for (const [element, words] of known.elements) this.draw(known, element, words)
+      if (known.content !== before.content) release(before.content)
+      this.changed()
+    }
+    this.loadDue()
+  }
+
+  private draw({ content, isStale }: Known, element: HTMLElement, words: string): void {
+    const { cut, stale } = messages.figures
+    const facts = ['cells' in content && content.cells.range, 'cells' in content && content.cells.is_cut && cut, isStale && stale]
+    const caption = facts.filter(Boolean).join(' · ')
+    fill(
+      element,
+      'picture' in content &&
+        h('img', { src: content.picture, alt: words || messages.picture, draggable: 'false', onload: this.changed }),
+      'cells' in content && table(content.cells, words),
+      'words' in content && h('span', { class: 'figure-words' }, content.words),
+      caption !== '' && h('span', { class: 'figure-caption' }, caption),
+    )
+  }
+}
+
+/** Returns the address of a picture when it is ready, so that a chart does not flicker. */
+async function decoded(blob: Blob): Promise<string> {
+  const picture = h('img', { src: URL.createObjectURL(blob) })
+  await picture.decode().catch(() => {
+    release({ picture: picture.src })
+    throw new Error(messages.figures.unreadable)
+  })
+  return picture.src
+}
+
+function release(content: Content): void {
+  if ('picture' in content) URL.revokeObjectURL(content.picture)
+}
+
+function reason(error: unknown, kind: Embed['kind']): string {
+  const status = error instanceof RequestError ? error.status : 0
+  if (kind === 'picture') return status === 404 ? messages.figures.noPicture : (error as Error).message
+  if (status === 401 || status === 403) return messages.figures.barred
+  return status === 404 ? messages.figures.gone : (error as Error).message
+}
+
+function table({ rows }: Excerpt, words: string): HTMLElement {
+  const cells = rows.map(row =>
+    h('tr', {}, ...row.map(({ text, align, bold }) => h('td', { class: `md-${align}` }, bold ? h('b', {}, text) : text))),
+  )
+  return h('span', { class: 'figure-cells', tabindex: 0 }, h('table', { 'aria-label': words || null }, h('tbody', {}, ...cells)))
+}

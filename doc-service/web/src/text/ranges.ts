@@ -1,0 +1,70 @@
+// The dialog that chooses cells or a chart of a sheet for a text.
+
+import { type Listed, request, WAIT_MS } from '../api'
+import { messages } from '../messages'
+import { openDialog } from '../ui/dialog'
+import { fill, h, say } from '../ui/dom'
+import { encoded, markdownOf } from './embeds'
+import type { Excerpt } from './figures'
+
+/** The whole first sheet. Its filled part is offered at first. */
+const ALL_COLUMNS = 'A:XFD'
+
+const read = <T>(document: string, part: string): Promise<T> =>
+  request<T>('GET', `/documents/${encoded(document)}/${part}`, { document, wait: WAIT_MS.work })
+
+/** Returns the Markdown for what the person has chosen, or nothing. */
+export function ask(): Promise<string> {
+  const words = messages.figures
+  const hint = h('p', { class: 'quiet', role: 'status' }, words.staysLive)
+  const sheet = h('select', { required: true, onchange: () => void offer().catch(failed) })
+  const part = h('select', { onchange: () => showCells() })
+  const cells = h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false' })
+  const cellsField = h('label', { class: 'field' }, words.cells, cells)
+  const failed = (error: Error): void => say(hint, error.message)
+  const showCells = (): void => {
+    cells.required = part.value === ''
+    cellsField.hidden = !cells.required
+  }
+  const offer = async (): Promise<void> => {
+    const id = sheet.value
+    fill(part, h('option', { value: '' }, words.cells))
+    cells.value = ''
+    showCells()
+    if (id === '') return say(hint, words.noSheet)
+    const [{ charts }, { range }] = await Promise.all([
+      read<{ charts: { title: string; address: string }[] }>(id, 'charts'),
+      read<Excerpt>(id, `excerpts/${ALL_COLUMNS}`),
+    ])
+    if (sheet.value !== id) return
+    fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
+    cells.value ||= range
+  }
+  let block = ''
+  const run = async (): Promise<void> => {
+    const title = (list: HTMLSelectElement): string => list.selectedOptions[0]?.text ?? ''
+    if (part.value !== '') block = markdownOf(part.value, title(part))
+    else {
+      const { lasting_range } = await read<Excerpt>(sheet.value, `excerpts/${encoded(cells.value.trim())}`).catch(error => {
+        throw error.status === 404 ? new Error(words.noCells) : error
+      })
+      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${encoded(lasting_range)}`, title(sheet))
+    }
+  }
+  const fields = [
+    h('label', { class: 'field' }, words.sheet, sheet),
+    h('label', { class: 'field' }, words.show, part),
+    cellsField,
+  ]
+  const dialog = openDialog(words.insertFromSheet, [hint, ...fields], { label: words.insert, run })
+  request<{ documents: Listed[] }>('GET', '/documents', { wait: WAIT_MS.work })
+    .then(({ documents }) => {
+      fill(
+        sheet,
+        ...documents.filter(({ kind }) => kind === 'sheet').map(({ id, title }) => h('option', { value: id }, title || id)),
+      )
+      return offer()
+    })
+    .catch(failed)
+  return new Promise(resolve => dialog.addEventListener('close', () => resolve(block)))
+}

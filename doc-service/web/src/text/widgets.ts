@@ -1,0 +1,90 @@
+// What the live preview draws beside the source, or in its place.
+
+import { syntaxTree, syntaxTreeAvailable } from '@codemirror/language'
+import { EditorView, WidgetType } from '@codemirror/view'
+import { fill, h } from '../ui/dom'
+import { embedOf } from './embeds'
+import { figuresOf } from './figures'
+import { outline } from './outline'
+import { contentsElement, mathElement } from './parts'
+
+/** Interval at which a table of contents follows the text. */
+const CONTENTS_MS = 1_000
+
+/** Longest time for which it parses a long text. The rest comes at its next turn. */
+const CONTENTS_PARSE_MS = 20
+
+/** A picture, a range or a chart. A click puts the caret to its source. */
+export class EmbedWidget extends WidgetType {
+  constructor(
+    private readonly address: string,
+    private readonly words: string,
+  ) {
+    super()
+  }
+
+  override eq(other: EmbedWidget): boolean {
+    return this.address === other.address && this.words === other.words
+  }
+
+  toDOM({ state }: EditorView): HTMLElement {
+    const figures = state.facet(figuresOf)!
+    return figures.element(embedOf(this.address, figures.text)!, this.words)
+  }
+
+  override ignoreEvent(event: Event): boolean {
+    return event.type !== 'mousedown'
+  }
+}
+
+/** A formula. */
+export class MathWidget extends WidgetType {
+  constructor(private readonly source: string) {
+    super()
+  }
+
+  override eq(other: MathWidget): boolean {
+    return this.source === other.source
+  }
+
+  toDOM(view: EditorView): HTMLElement {
+    return mathElement(this.source, () => view.requestMeasure())
+  }
+
+  override ignoreEvent(event: Event): boolean {
+    return event.type !== 'mousedown'
+  }
+}
+
+/** The table of contents. It follows the text by itself, so that a key does not wait for it. */
+export class ContentsWidget extends WidgetType {
+  override eq(): boolean {
+    return true
+  }
+
+  toDOM(view: EditorView): HTMLElement {
+    const element = h('span', { class: 'figure' })
+    const go = (index: number): void => {
+      const anchor = outline(view.state)[index]?.at
+      if (anchor === undefined) return
+      view.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'start', yMargin: 24 }) })
+      view.focus()
+    }
+    let read: unknown
+    let shown = ''
+    const draw = (): void => {
+      const { state } = view
+      const headings =
+        read === syntaxTree(state) ? null : outline(state, CONTENTS_PARSE_MS).map(({ level, words }) => ({ level, words }))
+      read = syntaxTreeAvailable(state) && syntaxTree(state)
+      if (headings !== null && JSON.stringify(headings) !== shown) {
+        shown = JSON.stringify(headings)
+        fill(element, contentsElement(headings, go))
+        view.requestMeasure()
+      }
+      setTimeout(() => element.isConnected && draw(), CONTENTS_MS)
+    }
+    draw()
+    return element
+  }
+}

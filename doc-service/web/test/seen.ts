@@ -1,0 +1,41 @@
+// Texts as the tests write them, and as a person sees them.
+
+import './globals'
+import { ensureSyntaxTree } from '@codemirror/language'
+import { EditorState } from '@codemirror/state'
+import { markdown } from '../src/text/markdown'
+import { spansOf } from '../src/text/marks'
+
+const SIGNS: Record<string, string> = { hidden: '', blank: '', bullet: '•', task: '☐', done: '☑', bar: '┃', rule: '―', grid: '▦' }
+
+/** Signs for what is drawn behind its source. */
+const BEHIND: Record<string, string> = { embed: '▣', contents: '☰', footnote: 'ⁿ', math: '∑', mathSource: '∑' }
+
+/** Reads a text with `‸` for a caret, or `«` and `»` for anchor and head. */
+export function read(written: string): EditorState {
+  const text = written.replaceAll('¶', '\n').replace('‸', '«»')
+  const selection = { anchor: text.replace('»', '').indexOf('«'), head: text.replace('«', '').indexOf('»') }
+  return parsed(text.replace(/[«»]/g, ''), selection)
+}
+
+/** Makes the state of an editor whose text is wholly parsed. */
+export function parsed(doc: string, selection: { anchor: number; head?: number }): EditorState {
+  const state = EditorState.create({ doc, selection, extensions: markdown })
+  // On a busy machine, the first parse may stop early.
+  ensureSyntaxTree(state, state.doc.length, 60_000)
+  return state.update().state
+}
+
+/** Returns the text as a person sees it, with signs for what is drawn. */
+export function seen(state: EditorState): string {
+  const { anchor, head } = state.selection.main
+  return spansOf(state, 0, state.doc.length, [anchor, head])
+    .filter(({ kind }) => kind in SIGNS || kind in BEHIND)
+    .map(span => (span.kind in BEHIND ? { ...span, from: span.to } : span))
+    .sort((one, other) => other.from - one.from || other.to - one.to)
+    .reduce(
+      (text, { from, to, kind }) => text.slice(0, from) + (SIGNS[kind] ?? BEHIND[kind]) + text.slice(to),
+      state.doc.toString(),
+    )
+    .replaceAll('\n', '¶')
+}
