@@ -29,7 +29,8 @@ const BUILD_PACKAGES: &[&str] = &[
 ];
 
 /// Packages to show the window and its charts, and to try the cluster with redis-cli.
-const RUN_PACKAGES: &[&str] = &["adwaita-icon-theme", "fonts-dejavu-core", "librsvg2-common", "redis-tools", "webp-pixbuf-loader"];
+const RUN_PACKAGES: &[&str] =
+    &["adwaita-icon-theme", "fonts-dejavu-core", "librsvg2-common", "redis-tools", "webp-pixbuf-loader"];
 
 /// Packages for the tests: a display, accessibility, networks that can be cut, and programs of others that
 /// ours must work with.

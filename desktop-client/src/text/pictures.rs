@@ -1,5 +1,5 @@
-//! Adds pictures to a text: by paste, by drop, or from a chosen file. The text changes only when the service has
-//! the picture, so a failure leaves text and selection as they were.
+//! Adds pictures to a text: by paste, by drop, or from a chosen file. The text changes only when the service
+//! has the picture, so a failure leaves text and selection as they were.
 
 use std::pin::Pin;
 

@@ -140,7 +140,8 @@ impl Preview {
         }
     }
 
-    /// Ticks a task, follows the table of contents, or opens a link with Ctrl. Returns false if there is none at this point.
+    /// Ticks a task, follows the table of contents, or opens a link with Ctrl. Returns false if there is none
+    /// at this point.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);

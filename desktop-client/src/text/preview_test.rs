@@ -87,7 +87,10 @@ fn the_table_of_contents_gets_room_follows_the_text_and_leads_to_its_headings() 
     on_display(|| {
         show("a\n\n[TOC]\n\n# One\n\n## Two", |preview, buffer| {
             let entry = |number| {
-                let is_entry = |y: &i32| heading_at(&preview.view.ornaments().borrow(), preview.view.upcast_ref(), 45, *y) == Some(number);
+                let is_entry = |y: &i32| {
+                    heading_at(&preview.view.ornaments().borrow(), preview.view.upcast_ref(), 45, *y)
+                        == Some(number)
+                };
                 (0..400).find(is_entry)
             };
             wait_for("both headings are listed", || entry(1).is_some());
@@ -95,7 +98,8 @@ fn the_table_of_contents_gets_room_follows_the_text_and_leads_to_its_headings() 
             buffer.insert(&mut buffer.end_iter(), "\n# Three");
             wait_for("the new one is listed", || entry(2).is_some());
             assert!(place(preview, "One").y() > before.max(entry(2).unwrap()));
-            let (x, y) = preview.view.buffer_to_window_coords(gtk::TextWindowType::Widget, 45, entry(1).unwrap());
+            let (x, y) =
+                preview.view.buffer_to_window_coords(gtk::TextWindowType::Widget, 45, entry(1).unwrap());
             assert!(preview.click(x.into(), y.into(), gdk::ModifierType::empty()));
             assert_eq!(buffer.iter_at_mark(&buffer.get_insert()).line(), 6);
         });

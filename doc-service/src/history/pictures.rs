@@ -1,5 +1,5 @@
-//! The pictures of a text. They lie in the folder of its history. So versions, the trash and backups have them,
-//! and they go when it is deleted for ever.
+//! The pictures of a text. They lie in the folder of its history. So versions, the trash and backups have
+//! them, and they go when it is deleted for ever.
 
 use bytes::Bytes;
 use rustidocs_document::catalog::Meta;

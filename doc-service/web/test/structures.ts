@@ -24,7 +24,7 @@ function structure(text: string): string {
       if (found !== undefined) names += `${found} `
     },
   })
-  return names + seen(state).replace(/[ \t]/g, '')
+  return names + seen(state).split('▦')[0]!.replace(/[ \t]/g, '')
 }
 
 console.log(JSON.stringify(((await json(process.stdin)) as string[]).map(structure)))

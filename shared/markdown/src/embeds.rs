@@ -18,7 +18,8 @@ pub enum Embed {
     Range {
         /// The id of the workbook.
         document: String,
-        /// An address such as `Prices!A1:C9`, a defined name, the name of a sheet, or `@` and the ids of corners.
+        /// An address such as `Prices!A1:C9`, a defined name, the name of a sheet, or `@` and the ids of
+        /// corners.
         range: String,
     },
     /// `/documents/ID/charts/CHART`: a chart of a sheet.

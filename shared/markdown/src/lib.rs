@@ -79,8 +79,8 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
     Some(edit)
 }
 
-/// Inserts a paragraph, such as a picture, below the line with the position `at`. A caret at that position goes
-/// behind it. Returns `None` if a position is not at a character of the text.
+/// Inserts a paragraph, such as a picture, below the line with the position `at`. A caret at that position
+/// goes behind it. Returns `None` if a position is not at a character of the text.
 pub fn insert_block(text: &str, selection: Selection, at: usize, block: &str) -> Option<Edit> {
     text.get(selection.range()).and(text.get(at..))?;
     let mut edit = Edit { text: text.to_owned(), selection, splices: Vec::new() };

@@ -200,7 +200,9 @@ impl<'a> Walk<'a> {
                 self.enclosed(whole, Kind::Link(format!("mailto:{dest_url}")), 1);
             }
             // The parser leaves out the empty brackets of `[words][]`.
-            Tag::Link { link_type: LinkType::Collapsed, dest_url, .. } if self.text[whole.end..].starts_with("[]") => {
+            Tag::Link { link_type: LinkType::Collapsed, dest_url, .. }
+                if self.text[whole.end..].starts_with("[]") =>
+            {
                 self.link(whole.start..whole.end + 2, dest_url.into_string());
             }
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),

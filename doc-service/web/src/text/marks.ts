@@ -52,7 +52,8 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
         if (owner.name.startsWith('Setext')) return mark('blank', from, to, owner)
         const line = doc.lineAt(from)
         const words = line.to - doc.sliceString(to, line.to).trimStart().length
-        if (from === owner.from) return mark('hidden', from, words < line.to ? words : from, line)
+        const isEmpty = words === line.to || (node.nextSibling?.name === 'HeaderMark' && node.nextSibling.from === words)
+        if (from === owner.from) return mark('hidden', from, isEmpty ? from : words, line)
         const end = line.from + doc.sliceString(line.from, from).trimEnd().length
         return end > owner.firstChild!.to ? mark('hidden', end, to, line) : undefined
       }

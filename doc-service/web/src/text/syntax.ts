@@ -64,6 +64,16 @@ export const syntax: MarkdownConfig = {
       },
     },
     {
+      // Three tildes strike nothing through (GFM, "Strikethrough").
+      name: 'Tildes',
+      before: 'Strikethrough',
+      parse(context, _, at) {
+        let end = at
+        while (context.char(end) === 126) end++
+        return end - at > 2 ? end : -1
+      },
+    },
+    {
       name: 'Math',
       parse(context, next, at) {
         const found = next === 36 && MATH.exec(context.slice(at, at + MATH_CHARS_MAX))
