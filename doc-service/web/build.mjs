@@ -67,6 +67,19 @@ const page = readFileSync('src/index.html', 'utf8')
   )
 files.set('index.html', Buffer.from(page))
 
+// The service worker keeps this version of the page. Its script changes with every file, so browsers notice.
+const kept = [...files.keys()].filter(name => name !== 'index.html' && !name.startsWith('licences-')).sort()
+const version = createHash('sha256').update(page).update(kept.join()).digest('hex').slice(0, 8)
+const worker = await build({
+  absWorkingDir: process.cwd(),
+  entryPoints: ['src/offline/worker.ts'],
+  bundle: true,
+  minify: true,
+  define: { BUILD: JSON.stringify({ version, script: named('.js'), files: kept }) },
+  write: false,
+})
+addNamed('service-worker', 'js', Buffer.from(worker.outputFiles[0].contents))
+
 // A file that stays as it is keeps its time, and cargo embeds nothing anew.
 const written = new Set(['.gitignore'])
 mkdirSync('dist', { recursive: true })

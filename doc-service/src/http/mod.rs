@@ -79,6 +79,7 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .route("/", get(page::page))
         .route("/d/{*id}", get(page::page))
         .route("/assets/{name}", get(page::asset))
+        .route("/service-worker.js", get(page::service_worker))
         .route("/licences", get(page::licences))
         .route("/help", get(help::text))
         .route("/documents", get(documents::list).post(documents::create))

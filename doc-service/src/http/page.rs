@@ -1,4 +1,5 @@
-//! `/`, `/d/{ID}` and `/assets/{NAME}`: the application in the browser. Its source is in `doc-service/web/`.
+//! `/`, `/d/{ID}`, `/assets/{NAME}` and `/service-worker.js`: the application in the browser. Its source is
+//! in `doc-service/web/`.
 //!
 //! The page may load and run only files of this service, and show pictures that it makes itself (`blob:`). It
 //! sends no request anywhere else.
@@ -86,9 +87,27 @@ pub async fn asset(Path(name): Path<String>, headers: HeaderMap) -> Result<Respo
 ///
 /// The service was built without the page.
 pub async fn licences(_: super::NoQuery, headers: HeaderMap) -> Result<Response, HttpError> {
-    let file = files::FILES.iter().find(|file| file.name.starts_with("licences-"));
+    newest("licences-", &headers)
+}
+
+/// Returns the script that opens the page without a network. It may serve only addresses beside and below its
+/// own, so it is not among the assets.
+///
+/// # Errors
+///
+/// The service was built without the page.
+pub async fn service_worker(headers: HeaderMap) -> Result<Response, HttpError> {
+    let mut answer = newest("service-worker-", &headers)?;
+    let policy = HeaderValue::from_static("default-src 'none'; connect-src 'self'; frame-ancestors 'none'");
+    answer.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
+    Ok(answer)
+}
+
+/// Returns the file whose name begins so, for an address that stays the same in all versions.
+fn newest(stem: &str, headers: &HeaderMap) -> Result<Response, HttpError> {
+    let file = files::FILES.iter().find(|file| file.name.starts_with(stem));
     let mut answer =
-        file.ok_or_else(|| HttpError::not_found("the application was not built"))?.answer(&headers);
+        file.ok_or_else(|| HttpError::not_found("the application was not built"))?.answer(headers);
     answer.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(answer)
 }

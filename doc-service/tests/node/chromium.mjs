@@ -21,7 +21,7 @@ const program = (process.env.PATH ?? '').split(delimiter)
   .find(path => existsSync(path))
 assert(program, 'chromium is installed (apt-get install chromium, or cargo xtask setup)')
 
-const browser = await chromium.launch({
+export const browser = await chromium.launch({
   executablePath: program,
   args: [
     '--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync',

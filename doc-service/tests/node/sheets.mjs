@@ -323,11 +323,7 @@ const requests = {
     await ana.keyboard.type('offline\n')
     await shows(ana, 'C1', 'offline')
     await until('nothing is called saved', async () => /not saved/.test(await status(ana).textContent()))
-    const question = ana.waitForEvent('dialog')
-    await ana.close({ runBeforeUnload: true })
-    const dialog = await question
-    assert.equal(dialog.type(), 'beforeunload')
-    await dialog.dismiss()
+    await ana.getByText('Your changes are kept here').first().waitFor()
   },
 
   /** The service is back, and gets them. */

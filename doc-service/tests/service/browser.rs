@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::http::request;
 use crate::support::stage::Stage;
+use crate::support::team;
 use crate::support::yjs::Yjs;
 
 /// Most bytes that a first visit to a text transfers.
@@ -75,4 +76,31 @@ fn a_fast_typist_loses_no_key_and_changes_no_other_cell_while_the_service_does_n
     ["beginText", "formatText", "beginSheet", "editContent", "typeAhead"].into_iter().for_each(&mut does);
     ["useTools", "composeInCells", "getBack"].into_iter().for_each(&mut does);
     assert_eq!(ana.ask("faults", json!({})), json!([]));
+}
+
+#[test]
+fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended() {
+    let (stage, admin) = team::stage(&[]);
+    let does = |request: &str, body: Value| {
+        let answer = admin.tries(request, body);
+        assert!(answer.status < 300, "{request}: {}", answer.body);
+        serde_json::from_str::<Value>(&answer.body).unwrap_or_default()
+    };
+    does("POST /documents", json!({ "kind": "text", "title": "Plan", "id": "plan" }));
+    does("POST /documents/plan/edits", json!([{ "do": "append", "text": "Monday" }]));
+    does("POST /documents", json!({ "kind": "sheet", "title": "Costs", "id": "costs" }));
+    does("PUT /documents/costs/values/A1", json!({ "values": [["tea"], ["cake"], ["milk"]] }));
+    let member = does("POST /members", json!({ "name": "Ana", "role": "write", "program": true }));
+    let mut ana = Yjs::run(&["offline.mjs", &stage.address(), member["token"].as_str().unwrap()]);
+    ana.ask("visit", json!({}));
+    ana.ask("workOffline", json!({}));
+    let row = |what: &str, cell: &str| json!({ "do": what, "range": cell, "axis": "rows" });
+    does("POST /documents/costs/edits", json!([row("delete", "A2"), row("insert", "A1")]));
+    ana.ask("comeBack", json!({}));
+    let csv = admin.tries("GET /documents/costs?format=csv", Value::Null).body;
+    assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["tea,3", "milk,"]);
+    assert_eq!(admin.tries("GET /documents/plan?format=text", Value::Null).body, "Not Monday");
+    ana.ask("getNewVersion", json!({}));
+    does(&format!("DELETE /members/{}", member["member"]["id"].as_str().unwrap()), Value::Null);
+    assert_eq!(ana.ask("loseRight", json!({})), json!([]));
 }

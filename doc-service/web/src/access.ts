@@ -79,4 +79,5 @@ async function ask(document: string, token: string | null): Promise<Access> {
 }
 
 /** Returns true if the service does not take the token. */
-const isRefusal = (error: unknown): boolean => error instanceof RequestError && (error.status === 401 || error.status === 403)
+export const isRefusal = (error: unknown): boolean =>
+  error instanceof RequestError && (error.status === 401 || error.status === 403)

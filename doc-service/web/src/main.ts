@@ -6,6 +6,7 @@
 // - `session.ts`: who is at this page, and the state that a document reports.
 // - `api.ts`, `access.ts`, `tokens.ts`: requests to the service, and rights.
 // - `address.ts`, `socket.ts`, `reach.ts`: where the service is, and connections to it that may go silent.
+// - `offline/`: the service worker, and copies for visits without a network. `database.ts`: unsaved edits.
 // - `ui/`: parts of the page that know no document, such as type-ahead.
 // - `messages/`: all words, in English and Spanish.
 
@@ -14,6 +15,7 @@ import { showDocument } from './document/page'
 import { showList } from './list/page'
 import './style/index.css'
 import { locale } from './messages'
+import { install } from './offline/install'
 import { showInvitation, takeInvitation } from './team/account'
 import { takeTokenFromAddress } from './tokens'
 
@@ -24,6 +26,7 @@ const invitation = takeInvitation()
 if (invitation !== null) showInvitation(invitation)
 else if (id === null) showList()
 else void showDocument(id)
+install()
 // A link to the same page brings only another token.
 addEventListener('hashchange', () => {
   if (takeTokenFromAddress() || location.hash.startsWith('#join=')) location.reload()

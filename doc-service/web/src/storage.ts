@@ -10,6 +10,7 @@ export const STORAGE_NAME = `rustidocs${ROOT}`
 
 /** Set while the database may have edits, so that the list need not look for them. */
 export const HAS_EDITS = 'edits'
+export const HAS_SHEET_EDITS = 'sheet-edits'
 
 /** Returns what is kept under a name, or `null`. */
 export function recall(name: string, place: Place = 'localStorage'): string | null {

@@ -4,10 +4,11 @@ import { type Access, access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isAway, type RequestError, request } from '../api'
 import { messages } from '../messages'
+import { forgetAfterRefusal, OpenCopy, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
 import { type Role, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
-import { keep, recall } from '../storage'
+import { HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { signInOffer } from '../team/account'
 import { tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
@@ -40,13 +41,24 @@ export async function showDocument(id: string): Promise<void> {
   fill(document.body, header, main)
   document.title = id
   const keyboard = new Keyboard()
-  const found = await find(main, id)
-  if (found === null) return keyboard.close()
-  const { rights, info } = found
+  const found = await findOrRecall(main, id)
+  if (found === null) {
+    keyboard.close()
+    if (recall(HAS_SHEET_EDITS) !== null) await (await import('../sheet/journal')).showUndeliverable(main, id)
+    return
+  }
+  const { rights, info, copy } = found
   const status = new StatusLine()
   const me = session(id, rights, change => status.report(change))
   const people = new People(me)
-  status.changed = ({ people: present }) => people.show(present)
+  let { connection: before } = status.status
+  status.changed = ({ people: present, connection }) => {
+    people.show(present)
+    if (connection === 'ended') copy.end()
+    else if (connection !== before) copy.write()
+    before = connection
+  }
+  if (copy.content !== undefined) status.report({ connection: 'offline' })
   const { root } = keyboard
   const title = titleField(info, me, keyboard)
   const share = h(
@@ -94,11 +106,43 @@ export async function showDocument(id: string): Promise<void> {
     keyboard.beginIn(title)
   }
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
-  kind.open(root, info, me)
+  kind.open(root, info, me, copy)
 }
 
-/** Asks for a document and the right to it, until the service answers. Shows why if there is no such document or right. */
-async function find(main: HTMLElement, id: string): Promise<{ rights: Access; info: DocumentInfo } | null> {
+/** A document, and the right to it. */
+interface Found {
+  rights: Access
+  info: DocumentInfo
+}
+
+/** Finds a document at the service. While that is away, takes its copy. Shows why if there is neither. */
+async function findOrRecall(main: HTMLElement, id: string): Promise<(Found & { copy: OpenCopy }) | null> {
+  let isRecalled = false
+  return await new Promise(resolve => {
+    const found = find(id, async (error, role) => {
+      if (!isAway(error)) await forgetAfterRefusal(id)
+      if (isRecalled) return
+      const copy = isAway(error) ? await recallCopy<DocumentInfo>(id) : undefined
+      if (copy === undefined) return showFailure(main, id, error, role)
+      isRecalled = true
+      const { rights, info, content } = copy
+      const confirmed = new Promise<void>(confirm => {
+        void found.then(now => {
+          if (now?.info.created === info.created && now.rights.role === rights.role) confirm()
+          // The journals have the edits.
+          else location.reload()
+        })
+      })
+      resolve({ rights, info, copy: new OpenCopy(rights, info, content, confirmed) })
+    })
+    void found.then(now => {
+      if (!isRecalled) resolve(now && { ...now, copy: new OpenCopy(now.rights, now.info) })
+    })
+  })
+}
+
+/** Asks for a document and the right to it, until the service answers. Returns `null` if there is no such document or right. */
+async function find(id: string, failed: (error: RequestError, role: Role) => Promise<void>): Promise<Found | null> {
   const ask = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
   while (true) {
     let role: Role = 'read'
@@ -116,7 +160,7 @@ async function find(main: HTMLElement, id: string): Promise<{ rights: Access; in
         }),
       }
     } catch (error) {
-      showFailure(main, id, error as RequestError, role)
+      await failed(error as RequestError, role)
       if (!isAway(error)) return null
     }
     await new Promise(resolve => setTimeout(resolve, AGAIN_AFTER_MS))

@@ -2,14 +2,16 @@
 
 import { type Access, access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, type Listed, type RequestError, request, WAIT_MS } from '../api'
+import { type DocumentInfo, isAway, type Listed, type RequestError, request, WAIT_MS } from '../api'
+import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile } from '../files'
 import { messages } from '../messages'
+import { copiedIds, forgetBarred, forgetCopy, keepCopy, LIST, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
 import type { Role } from '../session'
-import { HAS_EDITS, keep, recall } from '../storage'
+import { HAS_EDITS, HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { accountItems, signInOffer } from '../team/account'
 import { invitedTo, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
@@ -85,6 +87,11 @@ class List {
   private found: Listing | null = null
   private searchTimer: ReturnType<typeof setTimeout> | undefined
   private role: Role = 'read'
+  private rights: Access | undefined
+  /** The list as this page has kept it last. */
+  private copied = ''
+  /** While the service is away: the documents that open all the same. */
+  private available: string[] = []
   private isReading = false
   /** True if this person may not see the list. Another token comes only with another visit. */
   private isRefused = false
@@ -115,6 +122,7 @@ class List {
     )
     this.making.hidden = true
     void this.read().then(deliverUnsaved)
+    void this.showUnsavedSheets().catch(() => {})
     setInterval(() => {
       if (!document.hidden) void this.read()
     }, READ_EVERY_MS)
@@ -138,7 +146,9 @@ class List {
       this.recent = await this.listing('')
       this.trouble.hidden = true
       this.making.hidden = this.role === 'read'
+      this.available = []
       this.show()
+      this.keepCopy(this.recent.documents)
       // A search that has failed is tried again, and a view is kept new.
       if ((this.found?.query !== this.query || this.wanted === '') && this.searchTimer === undefined) this.searchSoon()
     } catch (error) {
@@ -148,7 +158,35 @@ class List {
     }
   }
 
+  private keepCopy(documents: Listed[]): void {
+    const { rights } = this
+    const copied = JSON.stringify(documents)
+    if (rights === undefined || copied === this.copied) return
+    this.copied = copied
+    void keepCopy(LIST, { rights, info: documents.slice(0, PAGE), content: new Uint8Array() })
+    void forgetBarred(documents)
+  }
+
+  /** Shows the list as it was seen last, and which of its documents open without the service. */
+  private async showCopy(): Promise<void> {
+    const copy = this.recent === null ? await recallCopy<Listed[]>(LIST) : undefined
+    if (copy !== undefined) this.recent ??= { query: '', documents: copy.info, isWhole: true }
+    this.available = await copiedIds()
+    this.show()
+  }
+
+  /** Only the page of a sheet can deliver its edits, because the service may refuse some. */
+  private async showUnsavedSheets(): Promise<void> {
+    if (recall(HAS_SHEET_EDITS) === null) return
+    const ids = await sheetEdits.documents()
+    if (ids.length === 0) return void keep(HAS_SHEET_EDITS, null)
+    const { titleOf } = await import('../sheet/journal')
+    const links = await Promise.all(ids.map(async id => h('a', { href: pagePath(id) }, await titleOf(id))))
+    this.trouble.after(h('div', { class: 'banner unsaved' }, messages.kept.openToSave, ...links))
+  }
+
   private showAccess(rights: Access): void {
+    this.rights = rights
     this.role = rights.role
     if (this.account.hasChildNodes()) return
     const { team } = messages
@@ -265,10 +303,10 @@ class List {
       if (row === undefined) {
         // The menu offers what the list's token allows. A link to this document may allow less.
         if (token !== null) useToken(info.id, token, [])
-        row = new Row(info, this.role !== 'read', this.refresh)
+        row = new Row(info, () => this.role !== 'read', this.refresh)
         this.known.set(info.id, row)
       }
-      row.show(info, now)
+      row.show(info, now, this.available.includes(info.id))
       // A row that stays in its place keeps the focus.
       const place: Element | null = before === null ? this.rows.firstElementChild : before.nextElementSibling
       if (place !== row.element) this.move(row.element, place)
@@ -322,11 +360,15 @@ class List {
     if (!refused) {
       this.trouble.hidden = false
       if (!this.trouble.textContent?.startsWith(error.message)) fill(this.trouble, h('span', {}, error.message), again)
+      if (isAway(error)) await this.showCopy()
       if (this.known.size === 0) fill(this.note)
       if (error.status === 0) void reachable().then(this.read)
       return
     }
     this.isRefused = true
+    this.trouble.hidden = true
+    await forgetCopy(LIST)
+    void forgetBarred()
     this.rows.hidden = this.views.hidden = this.making.hidden = this.older.hidden = true
     this.note.hidden = false
     fill(this.account)

@@ -26,7 +26,7 @@ export class Row {
   /** `changed` is called when the document was changed here. */
   constructor(
     public info: Listed,
-    private readonly mayCreate: boolean,
+    private readonly mayCreate: () => boolean,
     private readonly changed: () => Promise<void>,
   ) {
     const kind = info.kind === 'sheet' ? messages.sheet : messages.text
@@ -46,14 +46,19 @@ export class Row {
     )
   }
 
-  /** Shows the document as it is now. */
-  show(info: Listed, now: number): void {
+  /** Shows the document as it is now. `isKept` tells that it opens while the service is away. */
+  show(info: Listed, now: number, isKept: boolean): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info
     say(this.title, info.title)
     const by = info.changed_by && messages.finding.changedBy(info.changed_by)
-    say(this.facts, info.damaged ? messages.finding.damaged : (info.excerpt ?? [info.folder, by].filter(Boolean).join(' · ')))
+    say(
+      this.facts,
+      info.damaged
+        ? messages.finding.damaged
+        : (info.excerpt ?? [isKept && messages.kept.available, info.folder, by].filter(Boolean).join(' · ')),
+    )
     setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
     setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
     say(this.time, ago(info.modified, now))
@@ -88,7 +93,7 @@ export class Row {
     const askToRename = (): void => askForText(messages.renameTitle, messages.title, info.title, messages.rename, done)
     return [
       ...downloads(info),
-      ...(this.mayCreate ? [copying(info)] : []),
+      ...(this.mayCreate() ? [copying(info)] : []),
       ...(info.role === 'read' ? [] : [{ label: messages.finding.move, icon: 'folder', run: () => this.askToMove() } as const]),
       ...changes(info.role, askToRename, () =>
         askToDelete(info, () => {

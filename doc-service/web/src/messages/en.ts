@@ -82,6 +82,22 @@ export const en = {
   offlineKept: 'You are offline. Your changes are kept here, and merge when the connection is back.',
   offlineNotKept: 'You are offline. Leave this tab open until the connection is back, or what you type now is lost.',
   notKept: 'This browser refuses to keep your changes. Leave this tab open until they are saved.',
+  /** What this browser keeps for times without a network. */
+  kept: {
+    available: 'Available offline',
+    newVersion: 'There is a new version of this page.',
+    reload: 'Reload',
+    partOfSheet: 'You are offline, and see only the part of this sheet that you looked at last. What you type is kept here.',
+    openToSave: 'These sheets have changes that are not saved. Open them to save the changes:',
+    check: 'Check these changes, and enter them again if they are missing:',
+    unknown: 'The connection ended before the answer came.',
+    moved: 'Somebody moved rows or columns meanwhile.',
+    maybeRefused: 'Perhaps the server refused it.',
+    notDelivered: 'It could not be saved in this document.',
+    resize: 'The size of a row or column',
+    rename: (name: string) => `The sheet name “${name}”`,
+    lostBySignOut: 'This browser has changes that are not saved yet. They are lost if you sign out now.',
+  },
   onlyRead: 'You can read this document, but not change it.',
   ofAnotherProgram: 'Another program keeps this document in a form of its own. You see its text; edit it there.',
   otherRoots: {

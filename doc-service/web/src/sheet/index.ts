@@ -1,6 +1,7 @@
 // Spreadsheets. What a cell shows is computed by the service, with the code of the desktop window.
 //
 // - `page.ts`: the page. `link.ts`: its connection. `messages.ts`: the messages.
+// - `journal.ts`: keeps unsaved commands for a later tab. `copy.ts`: keeps the shown cells.
 // - `answers.ts`: holds input until the service has answered. `notice.ts`: sentences over the grid.
 // - `status.ts`: the status line. `name-box.ts`: goes to cells.
 // - `grid.ts`: the visible cells. `cell.ts`: how one looks. `marks.ts`: the selections. `axis.ts`: positions.
@@ -15,12 +16,13 @@
 // - `model.ts`: what the page knows. `names.ts`: addresses such as B12. `tabs.ts`: the sheets of the document.
 
 import type { DocumentInfo } from '../api'
+import type { OpenCopy } from '../offline/copies'
 import type { Session } from '../session'
 import { SheetPage } from './page'
 
 /** Shows a sheet in `root`. Returns how to close it. */
-export function open(root: HTMLElement, document: DocumentInfo, session: Session): () => void {
-  const page = new SheetPage(root, document, session)
+export function open(root: HTMLElement, document: DocumentInfo, session: Session, copy: OpenCopy): () => void {
+  const page = new SheetPage(root, document, session, copy)
   const retitled = (): void => page.retitle(document.title)
   root.addEventListener('retitled', retitled)
   return () => {

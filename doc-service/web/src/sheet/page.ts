@@ -2,6 +2,7 @@
 
 import type { DocumentInfo } from '../api'
 import { messages } from '../messages'
+import type { OpenCopy } from '../offline/copies'
 import type { Session } from '../session'
 import { h, isMac } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
@@ -14,6 +15,7 @@ import { CellTools } from './cell-tools'
 import { Charts, darkness } from './charts'
 import { onClipboard, readForms } from './clipboard'
 import { SheetConnection } from './connection'
+import { SheetCopy } from './copy'
 import { Copying } from './copying'
 import { Editor, type Step, type Target } from './editor'
 import { FindBar } from './find'
@@ -46,6 +48,7 @@ export class SheetPage {
   private readonly tabRun = new TabRun()
   private readonly charts: Charts
   private readonly connection: SheetConnection
+  private readonly copy: SheetCopy
   private readonly tabs: Tabs
   private readonly nameBox = nameBox(this.model, {
     cell: at => this.select({ active: at, extent: at }, true),
@@ -119,7 +122,9 @@ export class SheetPage {
     private readonly root: HTMLElement,
     document: DocumentInfo,
     private readonly session: Session,
+    copy: OpenCopy,
   ) {
+    this.copy = new SheetCopy(copy, this.model)
     this.editor = new Editor({
       enter: (target, text) => this.enter(target, text),
       ended: (target, step, key) => this.ended(target, step, key),
@@ -185,7 +190,7 @@ export class SheetPage {
       this.copying.paper,
     ]
     root.append(...this.parts)
-    this.connection = new SheetConnection(document.id, session, {
+    this.connection = new SheetConnection(document, session, copy, {
       update: update => this.take(update),
       connected: () => {
         this.tables.restore(question => this.connection.ask(question))
@@ -193,7 +198,11 @@ export class SheetPage {
       },
       closed: () => this.answers.closed(),
       lost: () => this.say(messages.grid.lost),
+      waiting: command => this.showTyped(command),
+      describe: command => this.describe(command),
     })
+    root.prepend(this.connection.journal.banner)
+    this.parts.push(this.connection.journal.banner)
     this.stops = [
       session.onPerson(() => this.tellPerson()),
       follow(this.grid, this.model, {
@@ -273,6 +282,7 @@ export class SheetPage {
     const selected = this.model.range()
     const [active] = selected
     this.model.take(update)
+    this.copy.take(update)
     // After the person's own command, the selection stays in its place.
     if (update.layout_id !== undefined && update.view?.sheet === before.sheet && !this.answers.isWaiting) {
       const followed = this.model.followed(selected)
@@ -510,11 +520,28 @@ export class SheetPage {
   }
 
   private enter(target: Target, text: string): void {
-    if (!this.act({ do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout })) return
+    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout }
+    if (!this.act(command)) return
     this.entered.set(this.connection.last, { target, text })
-    const at = this.model.position(target.cell)
+    this.showTyped(command)
+  }
+
+  /** Returns a command that can wait, as the person sees it. */
+  private describe(command: Command): string {
+    if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
+    if (command.do !== 'type') return messages.kept.resize
+    const sheet = this.model.tabs.find(({ id }) => id === command.sheet)?.name ?? ''
+    const at = command.sheet === this.model.view.sheet ? this.model.position(command.at) : null
+    return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
+  }
+
+  /** Shows a typed text until the service says what its cell shows. */
+  private showTyped(command: Command): void {
+    if (command.do !== 'type') return
+    const { sheet, text } = command
+    const at = this.model.position(command.at)
     // Without a connection no value comes, and an empty cell would look like a lost formula.
-    if (at === null || target.sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
+    if (at === null || sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
     const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
     this.model.put({ ...known, text })
     this.grid.draw(true)

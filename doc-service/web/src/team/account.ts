@@ -3,7 +3,9 @@
 import type { Access } from '../access'
 import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
+import { forgetEdits, hasEdits } from '../database'
 import { messages } from '../messages'
+import { forgetCopies } from '../offline/copies'
 import { forgetTokens } from '../tokens'
 import { askForText, copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -26,6 +28,8 @@ export function showInvitation(invitation: string): void {
     await request('POST', '/session', { body: { invitation }, token: null }).catch((error: RequestError) => {
       throw error.status === 401 ? new Error(words.usedInvitation) : error
     })
+    // They may be those of another member.
+    await forgetCopies()
     location.assign(LIST_PATH)
   })
   join.className = 'primary'
@@ -77,6 +81,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
       if (error.status !== 401) throw error
     })
     forgetTokens()
+    await Promise.all([forgetCopies(), forgetEdits()])
     location.reload()
   }
   return [
@@ -84,7 +89,10 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     { label: words.anotherDevice, run: anotherDevice },
     {
       label: words.signOut,
-      run: () => openDialog(words.signOut, [h('p', {}, words.signOutHint)], { label: words.signOut, run }),
+      run: async () => {
+        const warning = (await hasEdits()) && h('p', { class: 'error' }, messages.kept.lostBySignOut)
+        openDialog(words.signOut, [h('p', {}, words.signOutHint), warning], { label: words.signOut, run })
+      },
     },
   ]
 }

@@ -10,6 +10,7 @@ import { WebsocketProvider } from 'y-websocket'
 import * as Y from 'yjs'
 import { inPath, socketAddress } from '../address'
 import { reasonToClose, reasonToWait } from '../document/closing'
+import type { OpenCopy } from '../offline/copies'
 import type { Session } from '../session'
 import { Socket } from '../socket'
 import { Journal } from './journal'
@@ -55,6 +56,7 @@ export class TextConnection {
   constructor(
     document: string,
     private readonly session: Session,
+    copy?: OpenCopy,
   ) {
     this.journal = new Journal(document, () => session.report({ kept: false }))
     const provider = new WebsocketProvider(socketAddress('/ws'), inPath(document), this.doc, {
@@ -65,7 +67,14 @@ export class TextConnection {
       WebSocketPolyfill: Socket as unknown as typeof WebSocket,
     })
     this.provider = provider
-    this.synced = new Promise(resolve => provider.once('sync', () => resolve()))
+    const content = copy?.content
+    if (content !== undefined) Y.applyUpdate(this.doc, content, provider)
+    this.synced = new Promise(resolve => (content === undefined ? provider.once('sync', () => resolve()) : resolve()))
+    const keepCopy = (): void => copy?.changed(() => Y.encodeStateAsUpdate(this.doc))
+    void this.synced.then(() => {
+      keepCopy()
+      this.doc.on('update', keepCopy)
+    })
     this.doc.on('update', this.edited)
     this.handleMessages()
     provider.on('status', ({ status }) => {
@@ -88,7 +97,8 @@ export class TextConnection {
     addEventListener('pagehide', this.keep)
     addEventListener('online', this.hurry)
     this.brought = this.synced.then(() => this.bringLeftovers())
-    provider.connect()
+    if (content === undefined) provider.connect()
+    else void copy?.confirmed.then(() => provider.connect())
   }
 
   /** Number of edits that are not saved. */

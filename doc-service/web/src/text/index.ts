@@ -2,6 +2,7 @@
 
 import type { DocumentInfo } from '../api'
 import { messages } from '../messages'
+import type { OpenCopy } from '../offline/copies'
 import { everybody, once } from '../people'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
@@ -21,8 +22,8 @@ const CALM_MS = 200
 const CONTENT = 'content'
 
 /** Shows a text in `root`. Returns how to close it. */
-export function open(root: HTMLElement, document: DocumentInfo, session: Session): () => void {
-  const connection = new TextConnection(document.id, session)
+export function open(root: HTMLElement, document: DocumentInfo, session: Session, copy: OpenCopy): () => void {
+  const connection = new TextConnection(document.id, session, copy)
   const { awareness } = connection.provider
   const waiting = h('p', { class: 'empty quiet' }, messages.opening)
   root.append(waiting)

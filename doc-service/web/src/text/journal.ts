@@ -2,10 +2,9 @@
 // the tab, and are merged when the document is opened again.
 
 import { mergeUpdates } from 'yjs'
+import { keysOf, result, textEdits } from '../database'
 import { randomId } from '../random'
-import { HAS_EDITS, keep, STORAGE_NAME } from '../storage'
-
-const STORE = 'edits'
+import { HAS_EDITS, keep } from '../storage'
 
 /** Time before an edit is written while the connection stands. Most edits are saved sooner. */
 const WRITE_WAIT_MS = 300
@@ -65,14 +64,14 @@ export class Journal {
       edit.written = true
     })
     keep(HAS_EDITS, 'yes')
-    void change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.failed)
+    void textEdits.change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.failed)
   }
 
   /** Reads the edits that earlier pages left for this document. */
   async leftovers(): Promise<Leftovers | null> {
-    const range = IDBKeyRange.bound([this.document], [this.document, []])
+    const range = keysOf(this.document)
     try {
-      const store = (await open()).transaction(STORE).objectStore(STORE)
+      const store = await textEdits.read()
       const [keys, updates] = await Promise.all([result(store.getAllKeys(range)), result(store.getAll(range))])
       return updates.length === 0 ? null : { keys, update: mergeUpdates(updates as Uint8Array[]) }
     } catch {
@@ -85,7 +84,7 @@ export class Journal {
   forget(keys: IDBValidKey[]): void {
     if (keys.length === 0) return
     // An entry that stays is merged again later, which changes nothing.
-    void change(store => keys.forEach(key => store.delete(key))).catch(() => {})
+    void textEdits.change(store => keys.forEach(key => store.delete(key))).catch(() => {})
   }
 
   private merge(): void {
@@ -98,38 +97,3 @@ export class Journal {
 
   private readonly key = (edit: Edit): IDBValidKey => [this.document, this.tab, edit.number]
 }
-
-/** Returns the documents for which there are edits. */
-export async function documentsWithLeftovers(): Promise<string[]> {
-  const keys = await result((await open()).transaction(STORE).objectStore(STORE).getAllKeys())
-  return [...new Set(keys.map(key => (key as string[])[0]!))]
-}
-
-let database: Promise<IDBDatabase> | undefined
-
-function open(): Promise<IDBDatabase> {
-  database ??= new Promise((resolve, reject) => {
-    const request = indexedDB.open(STORAGE_NAME, 1)
-    request.onupgradeneeded = () => request.result.createObjectStore(STORE)
-    request.onsuccess = () => resolve(request.result)
-    request.onerror = () => reject(request.error)
-  })
-  return database
-}
-
-/** Changes the store in one transaction, and waits until the browser has it. */
-async function change(edit: (store: IDBObjectStore) => void): Promise<void> {
-  const transaction = (await open()).transaction(STORE, 'readwrite')
-  const done = new Promise<void>((resolve, reject) => {
-    transaction.oncomplete = () => resolve()
-    transaction.onabort = () => reject(transaction.error)
-  })
-  edit(transaction.objectStore(STORE))
-  await done
-}
-
-const result = <T>(request: IDBRequest<T>): Promise<T> =>
-  new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result)
-    request.onerror = () => reject(request.error)
-  })

@@ -2,10 +2,10 @@
 // wait until somebody opens the document again.
 
 import { access } from '../access'
+import { textEdits } from '../database'
 import { type Status, session } from '../session'
 import { HAS_EDITS, keep } from '../storage'
 import { TextConnection } from './connection'
-import { documentsWithLeftovers } from './journal'
 
 /** Most documents in one go. The next visit delivers the rest. */
 const DOCUMENTS_MAX = 20
@@ -15,14 +15,14 @@ const DELIVER_MS_MAX = 20_000
 
 /** Delivers the edits of all documents, one after the other. */
 export async function deliverLeftovers(): Promise<void> {
-  for (const document of (await documentsWithLeftovers()).slice(0, DOCUMENTS_MAX)) {
+  for (const document of (await textEdits.documents()).slice(0, DOCUMENTS_MAX)) {
     try {
       await deliver(document)
     } catch {
       // The journal keeps them.
     }
   }
-  if ((await documentsWithLeftovers()).length === 0) keep(HAS_EDITS, null)
+  if ((await textEdits.documents()).length === 0) keep(HAS_EDITS, null)
 }
 
 async function deliver(document: string): Promise<void> {

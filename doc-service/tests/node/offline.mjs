@@ -1,0 +1,115 @@
+// The page without a network. It needs a secure context, so Ana reaches it at `127.0.0.1`, under the path of a
+// proxy. The proxy can be away, and can pretend a new version of the page.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import http from 'node:http'
+import net from 'node:net'
+import { goTo, shows } from './cells.mjs'
+import { accessible, browser, faults, saved, serve, status, text, until } from './chromium.mjs'
+
+const [, , service, token] = process.argv
+const [host, port] = service.split(':')
+const connections = new Set()
+let isAway = false
+let isNew = false
+
+const proxy = http.createServer((request, answer) => {
+  const headers = { ...request.headers, 'accept-encoding': 'identity' }
+  if (isNew) delete headers['if-none-match']
+  const path = request.url.replace('/docs', '').replace('app-new', 'app-')
+  request.pipe(http.request({ host, port, path, method: request.method, headers }, async response => {
+    let body = Buffer.concat(await response.toArray())
+    if (isNew && /^\/($|d\/|service-worker)/.test(path)) body = String(body).replaceAll('app-', 'app-new').replace('version:"', 'version:"new')
+    delete response.headers['content-length']
+    answer.writeHead(response.statusCode, response.headers).end(body)
+  }))
+}).on('upgrade', ({ url, headers }, socket) => {
+  const upstream = net.connect({ host, port }).on('error', () => {})
+  upstream.write(`GET ${url.replace('/docs', '')} HTTP/1.1\r\n${Object.entries(headers).map(pair => `${pair.join(': ')}\r\n`).join('')}\r\n`)
+  socket.on('error', () => {}).on('close', () => upstream.destroy()).pipe(upstream).pipe(socket)
+}).on('connection', socket => isAway ? socket.destroy() : connections.add(socket))
+await once(proxy.listen(0, '127.0.0.1'), 'listening')
+
+const context = await browser.newContext({ locale: 'en-GB', baseURL: `http://127.0.0.1:${proxy.address().port}/docs/` })
+context.setDefaultTimeout(15_000)
+context.on('weberror', error => faults.push(String(error.error())))
+context.on('console', message => /polic/i.test(message.text()) && faults.push(message.text()))
+const ana = await context.newPage()
+
+const copies = () => ana.evaluate(async () => (await (await caches.open('rustidocs/docs.copies')).keys()).length)
+const banner = ana.locator('.missing')
+
+async function enter (page, name, words) {
+  await goTo(page, name)
+  await page.keyboard.type(`${words}\n`)
+}
+
+await serve({
+  async visit () {
+    await ana.goto(`./#${token}`)
+    await until('the list is kept', async () => await copies() === 1)
+    await ana.getByRole('link', { name: 'Plan' }).click()
+    await until('the text is kept', async () => await copies() === 2)
+    await ana.goto('d/costs')
+    await shows(ana, 'A2', 'cake')
+    await until('the sheet is kept', async () => await copies() === 3)
+    await ana.evaluate(async () => { await navigator.serviceWorker.ready })
+  },
+
+  async workOffline () {
+    isAway = true
+    connections.forEach(socket => socket.destroy())
+    await ana.goto('./')
+    await ana.getByRole('link', { name: /Plan.*Available offline/ }).click()
+    await until('the text is there', async () => await text(ana) === 'Monday')
+    await ana.keyboard.type('Not ')
+    await ana.getByText('4 changes not saved').waitFor()
+    await ana.goto('d/costs')
+    await shows(ana, 'A2', 'cake')
+    // The page knows no id for row 900.
+    for (const [name, words] of [['B1', '3'], ['B2', '4'], ['A900', 'far']]) await enter(ana, name, words)
+    await ana.getByText('3 changes not saved').waitFor()
+    await ana.reload()
+    await shows(ana, 'B2', '4')
+  },
+
+  /** Meanwhile somebody has deleted the row of the cake, and inserted one at the top. Two tabs have the edits. */
+  async comeBack () {
+    const other = await context.newPage()
+    await other.goto('d/costs')
+    await other.getByText('3 changes not saved').waitFor()
+    isAway = false
+    await Promise.all([saved(ana), saved(other)])
+    await shows(ana, 'B2', '3')
+    const told = (await Promise.all([ana, other].map(page => page.locator('.missing li').allTextContents()))).flat()
+    assert.deepEqual(told.sort(), [
+      'Sheet1!A900: far – Somebody moved rows or columns meanwhile.',
+      'Sheet1!B2: 4 – Somebody deleted this cell meanwhile.'
+    ])
+    await other.close()
+    // Until the person has closed the banner, a later tab tells of them again, and sends nothing.
+    await ana.reload()
+    await banner.getByText('A900: far').waitFor()
+    assert.doesNotMatch(await status(ana).textContent(), /not saved/)
+    await accessible(ana)
+    await banner.getByRole('button').click()
+    await ana.goto('d/plan')
+    await until('the text has the edit', async () => await text(ana) === 'Not Monday')
+    await saved(ana)
+  },
+
+  async getNewVersion () {
+    isNew = true
+    await ana.evaluate(async () => { await (await navigator.serviceWorker.ready).update() })
+    await ana.getByRole('button', { name: 'Reload' }).click()
+    await ana.locator('script[src*=app-new]').waitFor({ state: 'attached' })
+    await saved(ana)
+    assert.equal(await ana.evaluate(async () => (await caches.keys()).filter(name => name.includes(' page ')).length), 1)
+  },
+
+  async loseRight () {
+    await until('nothing is kept', async () => await copies() === 0 || await copies())
+    return faults
+  }
+})
