@@ -29,6 +29,8 @@ pub enum PageInput {
     Redo,
     /// Opens the find bar.
     Find,
+    /// The caret or the selected cells of the last window, as its page told them. It comes before `Arrived`.
+    Place(serde_json::Value),
     /// The first content of the document has come.
     Arrived,
     /// Takes the keyboard focus. The page answers with [`PageOutput::TakesKeys`], now or when it is ready.

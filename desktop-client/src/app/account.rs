@@ -15,6 +15,7 @@ use super::{App, AppMsg};
 use crate::command_line::{self, Defaults, Flags};
 use crate::i18n::tr;
 use crate::session::logins::Logins;
+use crate::session::memory::Memory;
 use crate::session::notice::sentence;
 use crate::session::url::PageAddress;
 use crate::session::{Api, DirectoryError, Server, Session, Settings};
@@ -59,6 +60,8 @@ impl App {
         let (api, to) = (session.api(), sender.input_sender().clone());
         self.session.replace(session).into_iter().for_each(Session::close);
         self.server = options.server;
+        (self.memory, self.last) = (Memory::read(&self.start.state, &self.server), None);
+        self.show_kept_list();
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }
@@ -77,6 +80,13 @@ impl App {
                 DirectoryError::Refused(tr!("The link cannot be remembered: {error}.", error))
             })
         });
+    }
+
+    /// Goes on without a token. The files go last, because the old session writes a copy when it ends.
+    pub(super) fn sign_out(&mut self, here: PageAddress, sender: &ComponentSender<App>) {
+        self.sign_in(here, false, sender);
+        self.forget_list();
+        self.memory.forget_all();
     }
 }
 
@@ -116,10 +126,9 @@ pub(super) fn open(
     let link = field.downgrade();
     let sign_in = panel.button(tr("Sign In"), tr("Sign in"), async move |panel| {
         let link = link.upgrade().and_then(|link| PageAddress::read(link.text().trim()));
-        panel.go(
-            link.ok_or(DirectoryError::Refused(tr("A link begins with http:// or https://.").to_owned()))?,
-            true,
-        )
+        panel
+            .go(link
+                .ok_or(DirectoryError::Refused(tr("A link begins with http:// or https://.").to_owned()))?)
     });
     sign_in.add_css_class("suggested-action");
     field.add_suffix(&sign_in);
@@ -131,9 +140,7 @@ pub(super) fn open(
             &server,
             &document,
             [panel
-                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| {
-                    panel.go(link.clone(), true)
-                })
+                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| panel.go(link.clone()))
                 .upcast()],
         )
     }));
@@ -151,8 +158,8 @@ pub(super) fn open(
 
 impl Panel<Account> {
     #[expect(clippy::unnecessary_wraps, reason = "it is the last step of the work of buttons")]
-    fn go(&self, link: PageAddress, is_remembered: bool) -> Outcome {
-        self.parts.to.emit(AppMsg::SignIn(link, is_remembered));
+    fn go(&self, link: PageAddress) -> Outcome {
+        self.parts.to.emit(AppMsg::SignIn(link, true));
         self.window.close();
         Ok(())
     }
@@ -176,7 +183,9 @@ impl Panel<Account> {
                 tr("This computer has forgotten the link, but the server could not be told.").into(),
             ));
         }
-        self.go(here.clone(), false)
+        self.parts.to.emit(AppMsg::SignOut(here.clone()));
+        self.window.close();
+        Ok(())
     }
 
     fn show_member(self: &Rc<Self>, id: &str, name: String) {

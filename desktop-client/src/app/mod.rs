@@ -5,7 +5,7 @@
 //! - [`window`]: the widgets.
 //! - [`actions`]: actions of menus and keys. [`files`]: spreadsheet files.
 //! - [`asking`]: dialogs about documents and the team. [`account`]: the server, and signing in.
-//! - [`type_ahead`]: keys that wait for the page.
+//! - [`type_ahead`]: keys that wait for the page. [`resume`]: what the next start remembers.
 
 use std::path::PathBuf;
 
@@ -21,6 +21,7 @@ use shared::names::DocumentId;
 use crate::command_line::Options;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
+use crate::session::memory::{Last, Memory};
 use crate::session::replica::{Broken, SheetReplica, TextReplica};
 use crate::session::status::Status;
 use crate::session::url::PageAddress;
@@ -36,6 +37,7 @@ mod account;
 mod actions;
 mod asking;
 mod files;
+mod resume;
 mod type_ahead;
 mod window;
 
@@ -97,6 +99,9 @@ pub struct App {
     locale: Locale,
     window: Window,
     open: Option<OpenDocument>,
+    memory: Memory,
+    /// The document of the last window, until this one has opened it.
+    last: Option<Last>,
     /// True if the last attempt to read the list of documents succeeded.
     reachable: bool,
     /// The document that this window asked to delete last.
@@ -115,6 +120,8 @@ struct OpenDocument {
     ready: bool,
     /// True if the page lets the person edit.
     editable: bool,
+    /// The place of the person in the last window, until the document has come.
+    place: Option<serde_json::Value>,
 }
 
 /// A page of any kind. All kinds take the same messages.
@@ -146,6 +153,8 @@ pub enum AppMsg {
     Request(DirectoryRequest),
     /// Goes to the server of a link. If true, the link is remembered.
     SignIn(PageAddress, bool),
+    /// Leaves the server of this address, and removes what is kept of its documents.
+    SignOut(PageAddress),
     /// Tells the person something.
     Notice(String),
     /// Removes the data beside the text or the sheets of the open document.
@@ -181,6 +190,7 @@ impl Component for App {
     }
 
     fn init(init: Init, root: adw::ApplicationWindow, sender: ComponentSender<App>) -> ComponentParts<App> {
+        resume::restore_size(&root);
         let window = Window::build(&root, &sender);
         actions::install(&root, &sender);
         let news = sender.input_sender().clone();
@@ -194,6 +204,8 @@ impl Component for App {
         let mut app = App {
             session: Some(init.session),
             wake: init.wake,
+            memory: Memory::read(&init.start.state, &init.options.server),
+            last: None,
             start: init.start,
             server: init.options.server,
             person: init.options.person,
@@ -205,12 +217,15 @@ impl Component for App {
             is_creating: false,
             from_file: None,
         };
+        app.show_kept_list();
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
         } else if let Some((id, kind)) = init.options.document {
             app.open(id, kind, true, &sender);
         } else if let Some(file) = init.options.file {
             sender.input(AppMsg::OpenFile(Some(file)));
+        } else {
+            app.last = app.memory.last();
         }
         ComponentParts { model: app, widgets: () }
     }
@@ -244,6 +259,7 @@ impl Component for App {
             AppMsg::AskAbout(ask, id) => self.ask_about(ask, id, root, &sender),
             AppMsg::Request(request) => self.request(request),
             AppMsg::SignIn(link, is_remembered) => self.sign_in(link, is_remembered, &sender),
+            AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
                 // The button that has the keyboard is about to go.
@@ -273,6 +289,8 @@ impl Component for App {
             AppMsg::About => dialogs::about(root),
             AppMsg::Closing => {
                 self.finish();
+                self.keep_last();
+                resume::keep_size(root);
                 root.set_visible(false);
                 if let Some(session) = self.session.take() {
                     session.close();
@@ -342,7 +360,8 @@ impl App {
         self.window.keys.wait();
         page.emit(PageInput::Focus);
         page.emit(PageInput::Person(self.person.name.clone()));
-        self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false });
+        self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false, place: None });
+        self.keep_last();
         self.show_title();
     }
 
@@ -371,9 +390,11 @@ impl App {
         if let Some(news) = document {
             self.document_news(news);
         }
+        let is_answered = directory.is_some();
         match directory {
             Some(Ok(listing)) => {
                 self.reachable = true;
+                self.memory.keep_list(&listing.entries);
                 let open = self.open.as_ref().map(|open| &open.handle.document);
                 self.window.show_documents(listing, open);
                 self.show_title();
@@ -387,10 +408,14 @@ impl App {
             Some(Err(error)) => {
                 if matches!(error, DirectoryError::Barred(_)) {
                     self.window.offer(Role::Read, false);
+                    self.forget_list();
                 }
                 self.window.show_no_documents(&error.to_string());
             }
             None => {}
+        }
+        if is_answered {
+            self.resume(sender);
         }
         if let Some((wanted, found)) = found {
             let open = self.open.as_ref().map(|open| &open.handle.document);
@@ -452,6 +477,7 @@ impl App {
             open.page.emit(PageInput::Editable(editable));
         }
         if is_first {
+            open.place.take().into_iter().for_each(|place| open.page.emit(PageInput::Place(place)));
             open.page.emit(PageInput::Arrived);
             open.page.emit(PageInput::Focus);
         }

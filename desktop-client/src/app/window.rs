@@ -18,6 +18,7 @@ use crate::session::status::Status;
 use crate::session::{Listing, Person};
 use crate::ui::banner::Banner;
 use crate::ui::named::{icon_button, menu_button, named};
+use crate::ui::narrow::if_room;
 use crate::ui::other_roots::OtherRootsBanner;
 use crate::ui::people::People;
 use crate::ui::sidebar::Sidebar;
@@ -30,6 +31,12 @@ const PAGE: &str = "page";
 
 /// Narrowest width of the sidebar, pixels.
 const SIDEBAR_WIDTH: i32 = 250;
+
+/// Narrowest width of the page, pixels. Without room for both, the sidebar lies over it.
+const PAGE_WIDTH_MIN: i32 = 340;
+
+/// Longest title, characters. A longer one would push the buttons out of the header.
+const TITLE_CHARS_MAX: i32 = 30;
 
 /// Time for which a notice stays, seconds. It may be the only word about what somebody typed, so there is
 /// time to read it twice.
@@ -81,7 +88,7 @@ impl Window {
         let content = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .hexpand(true)
-            .width_request(300)
+            .width_request(PAGE_WIDTH_MIN)
             .build();
         content.append(&header);
         content.append(banner.widget());
@@ -282,14 +289,19 @@ fn page_header(
     toggle.set_tooltip_text(Some(tr("Documents (F9)")));
     toggle.set_focus_on_click(false);
     flap.bind_property("reveal-flap", &toggle, "active").bidirectional().sync_create().build();
+    if let Some(label) =
+        title.first_child().and_then(|lines| lines.first_child()).and_downcast::<gtk::Label>()
+    {
+        label.set_max_width_chars(TITLE_CHARS_MAX);
+    }
     let header = adw::HeaderBar::builder().title_widget(title).build();
     // Beside an open sidebar the page's header has no window buttons on that side.
     flap.bind_property("folded", &header, "show-start-title-buttons").sync_create().build();
     header.pack_start(&toggle);
-    header.pack_start(undo);
+    header.pack_start(&if_room(undo));
     header.pack_end(&main_menu());
-    header.pack_end(share);
-    header.pack_end(people.widget());
+    header.pack_end(&if_room(share));
+    header.pack_end(&if_room(people.widget()));
     header
 }
 
@@ -341,7 +353,12 @@ fn main_menu() -> gtk::MenuButton {
     let about = gio::Menu::new();
     about.append(Some(tr("_Keyboard Shortcuts")), Some("win.shortcuts"));
     about.append(Some(tr("_About RustiDocs")), Some("win.about"));
+    // A narrow header has no room for their buttons.
+    let undo = gio::Menu::new();
+    undo.append(Some(tr("Undo")), Some("win.undo"));
+    undo.append(Some(tr("Redo")), Some("win.redo"));
     let menu = gio::Menu::new();
+    menu.append_section(None, &undo);
     menu.append_section(None, &document);
     menu.append_section(None, &team);
     menu.append_submenu(Some(tr("_Appearance")), &look);

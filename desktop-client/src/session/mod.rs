@@ -11,7 +11,8 @@
 //! - [`connection`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
 //!   address. [`url`]: links that people send each other. [`connect`]: the socket.
 //! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
-//! - [`logins`]: the links with which the person has signed in.
+//! - [`logins`]: the links with which the person has signed in. [`memory`]: the list and the last
+//!   document, for the next start.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
 //! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
 //! - [`limits`]: all bounds.
@@ -38,6 +39,7 @@ pub mod journal;
 pub mod limits;
 pub mod logins;
 pub mod mailbox;
+pub mod memory;
 pub mod notice;
 pub mod outgoing;
 pub mod pending;

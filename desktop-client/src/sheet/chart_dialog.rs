@@ -9,6 +9,7 @@ use shared::limits::CHART_TITLE_CHARS_MAX;
 use crate::i18n::tr;
 use crate::ui::dialogs::confirm_on_return;
 use crate::ui::named::named;
+use crate::ui::narrow::wrap_label;
 
 /// Returns the word for a kind of chart.
 pub fn kind_name(kind: ChartKind) -> &'static str {
@@ -57,6 +58,7 @@ pub fn ask(
         form.attach(widget, 1, line, 1, 1);
     }
     for (line, button) in (3..).zip([&row, &col, &series]) {
+        wrap_label(button);
         form.attach(button, 1, line, 1, 1);
     }
 

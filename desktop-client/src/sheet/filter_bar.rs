@@ -4,6 +4,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 
 use crate::i18n::tr;
+use crate::ui::narrow::wrapping;
 
 /// The bar. It is hidden while all rows are shown.
 #[derive(Debug, Clone)]
@@ -18,7 +19,8 @@ impl FilterBar {
     /// A hidden bar.
     pub fn new() -> FilterBar {
         let root = gtk::Box::builder().spacing(8).margin_start(12).margin_end(8).visible(false).build();
-        let words = gtk::Label::builder().css_classes(["numeric"]).hexpand(true).xalign(0.0).build();
+        let words =
+            gtk::Label::builder().css_classes(["numeric"]).hexpand(true).xalign(0.0).wrap(true).build();
         let button = |label: &str, hint: &str| {
             let button = gtk::Button::builder().label(label).tooltip_text(hint).use_underline(true).build();
             button.add_css_class("flat");
@@ -28,8 +30,7 @@ impl FilterBar {
         let again = button(tr("Apply _Again"), tr("Rows that were added or changed since then count too"));
         let all = button(tr("Show _All Rows"), tr("Ends the conditions of the filter"));
         root.append(&words);
-        root.append(&again);
-        root.append(&all);
+        root.append(&wrapping([again.clone(), all.clone()]));
         FilterBar { root, words, again, all }
     }
 

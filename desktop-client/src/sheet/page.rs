@@ -47,6 +47,8 @@ pub struct SheetPage {
     find: FindBar,
     notice: Notice,
     has_arrived: bool,
+    /// The cells to select when the document is shown.
+    place: Cell<Option<serde_json::Value>>,
     told_undo: Cell<(bool, bool)>,
     summing: Rc<Cell<bool>>,
 }
@@ -123,6 +125,7 @@ impl Component for SheetPage {
             find,
             notice,
             has_arrived: false,
+            place: Cell::new(None),
             told_undo: Cell::new((false, false)),
             summing: Rc::default(),
         };
@@ -140,6 +143,7 @@ impl Component for SheetPage {
             PageInput::Undo => self.binding.undo(),
             PageInput::Redo => self.binding.redo(),
             PageInput::Find => self.find.open(None),
+            PageInput::Place(place) => self.place.set(Some(place)),
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.binding.focus_typing();
@@ -183,6 +187,11 @@ impl SheetPage {
         self.binding.leave();
     }
 
+    /// Returns the selected cells, for [`PageInput::Place`].
+    pub fn place(&self) -> Option<serde_json::Value> {
+        self.binding.cursor()
+    }
+
     /// Returns the document as it is shown, for a file.
     pub(crate) fn content(&self) -> SheetContent {
         self.binding.content()
@@ -191,6 +200,7 @@ impl SheetPage {
     /// Tells the window if the person sees the document.
     fn tell_ready(&self, sender: &ComponentSender<Self>) {
         if self.has_arrived && !self.binding.is_opening() {
+            self.place.take().into_iter().for_each(|place| self.binding.return_to(place));
             if !self.binding.is_busy() {
                 self.notice.opened();
             }

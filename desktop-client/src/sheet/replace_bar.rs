@@ -8,6 +8,7 @@ use rustidocs_sheet::search::Query;
 
 use crate::i18n::tr;
 use crate::ui::named::named;
+use crate::ui::narrow::wrapping;
 
 /// Events of the bar.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,15 +41,16 @@ impl ReplaceBar {
         let (one, all) = (gtk::Button::with_label(tr("Replace")), gtk::Button::with_label(tr("Replace All")));
         let options = [tr("Match case"), tr("Whole cell"), tr("Formulas too"), tr("All sheets")]
             .map(gtk::CheckButton::with_label);
+        let buttons = gtk::Box::builder().spacing(6).homogeneous(true).build();
+        buttons.append(&one);
+        buttons.append(&all);
         let (first, second) =
-            (gtk::Box::builder().spacing(6).build(), gtk::Box::builder().spacing(12).build());
-        first.append(&with);
-        first.append(&one);
-        first.append(&all);
-        options.iter().for_each(|option| second.append(option));
+            (wrapping([with.clone().upcast::<gtk::Widget>(), buttons.upcast()]), wrapping(options.clone()));
         let rows = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .spacing(4)
+            .margin_start(6)
+            .margin_end(6)
             .margin_top(6)
             .margin_bottom(6)
             .build();

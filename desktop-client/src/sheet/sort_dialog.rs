@@ -11,6 +11,7 @@ use shared::limits::SORT_KEYS_MAX;
 
 use crate::i18n::{msgid, tr};
 use crate::ui::named::{icon_button, named};
+use crate::ui::narrow::{cut_choice, wrap_label, wrapping};
 
 /// Directions, as the dialog offers them.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
@@ -44,6 +45,7 @@ pub(super) fn open(
     let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
     let header = gtk::CheckButton::with_mnemonic(tr("The first row has the _names of the columns"));
     header.set_active(table.header);
+    wrap_label(&header);
     let add = gtk::Button::with_mnemonic(tr("_Add a Column"));
     add.set_halign(gtk::Align::Start);
     let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
@@ -109,8 +111,9 @@ impl Keys {
             .build();
         words.set_width_chars(7);
         row.append(&words);
-        row.append(&col);
-        row.append(&direction);
+        cut_choice(&col);
+        cut_choice(&direction);
+        row.append(&wrapping([col.clone(), direction.clone()]));
         if !is_first {
             let remove = icon_button("list-remove-symbolic", tr("Remove this column"));
             let (keys, gone) = (Rc::downgrade(keys), row.downgrade());

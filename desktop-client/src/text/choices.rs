@@ -20,12 +20,12 @@ const ZOOM_MIN: u32 = 50;
 const ZOOM_MAX: u32 = 300;
 
 /// Returns what was kept under a name.
-pub(super) fn recall<T: FromStr>(name: &str) -> Option<T> {
+pub(crate) fn recall<T: FromStr>(name: &str) -> Option<T> {
     std::fs::read_to_string(folder().join(name)).ok()?.parse().ok()
 }
 
-/// Keeps a choice for all later texts.
-pub(super) fn keep(name: &str, value: impl ToString) {
+/// Keeps a choice for all later texts and windows.
+pub(crate) fn keep(name: &str, value: impl ToString) {
     let made = shared::rt::fs::create_private_dir(&folder());
     if let Err(error) = made.and_then(|()| std::fs::write(folder().join(name), value.to_string())) {
         tracing::warn!(%error, name, "a choice is not remembered");

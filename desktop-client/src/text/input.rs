@@ -172,7 +172,12 @@ impl Input {
 
     /// The selection of a peer: anchor and head, characters.
     pub(super) fn resolve(&self, peer: &Peer) -> Option<(i32, i32)> {
-        let (anchor, head) = self.replica.borrow().resolve(peer.caret.as_ref()?)?;
+        self.locate(peer.caret.as_ref()?)
+    }
+
+    /// The same for any caret.
+    pub(super) fn locate(&self, caret: &Caret) -> Option<(i32, i32)> {
+        let (anchor, head) = self.replica.borrow().resolve(caret)?;
         Some((offset(anchor), offset(head)))
     }
 

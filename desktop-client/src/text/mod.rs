@@ -9,7 +9,7 @@
 //!   [`pictures`] and [`ranges`] insert them.
 //! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
 //! - [`choices`]: source view and zoom, which are remembered.
-//! - [`find`]: search and replace.
+//! - [`find`]: search and replace. [`spelling`]: the spell check.
 //! - [`statistics`]: counts for the status bar.
 
 use std::cell::Cell;
@@ -32,10 +32,10 @@ use crate::ui::find_bar::FindBar;
 use crate::ui::named::named;
 
 mod carets;
-mod choices;
 mod drawing;
 mod editing;
 mod figures;
+pub(crate) mod choices;
 mod find;
 mod input;
 mod ornaments;
@@ -43,12 +43,14 @@ mod outline;
 mod pictures;
 mod preview;
 mod ranges;
+mod spelling;
 mod statistics;
 mod tags;
 mod tools;
 mod view;
 
 use input::Input;
+use spelling::Spelling;
 use tools::Tools;
 use view::DocumentView;
 
@@ -77,6 +79,7 @@ pub struct TextPage {
     buffer: sourceview5::Buffer,
     view: DocumentView,
     tools: Rc<Tools>,
+    spelling: Rc<Spelling>,
     find: FindBar,
     banner: Banner,
     /// True if the window lets the person edit.
@@ -158,6 +161,7 @@ impl Component for TextPage {
         let (find, replace) = find::bars(&view, &buffer, &input);
         let model = TextPage {
             tools: Tools::bind(&view, &input),
+            spelling: Spelling::bind(&view, &input),
             input,
             handle: init.handle,
             buffer,
@@ -195,7 +199,11 @@ impl Component for TextPage {
                 self.editable = editable;
                 self.tell_editable();
             }
-            PageInput::Title(title) => self.tools.set_title(&title),
+            PageInput::Title(title) => {
+                self.tools.set_title(&title);
+                self.spelling.set_title(&title);
+            }
+            PageInput::Place(place) => self.go_to(place),
             PageInput::Retry => self.input.retry(),
             PageInput::Undo if self.editable => {
                 self.input.undo();
@@ -248,6 +256,20 @@ impl Component for TextPage {
 }
 
 impl TextPage {
+    /// Returns the caret, for [`PageInput::Place`].
+    pub fn place(&self) -> Option<serde_json::Value> {
+        serde_json::to_value(self.input.caret()?).ok()
+    }
+
+    /// Nothing is selected: the first key would replace words that the person has forgotten.
+    fn go_to(&self, place: serde_json::Value) {
+        let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
+            return;
+        };
+        self.buffer.place_cursor(&self.buffer.iter_at_offset(head));
+        self.view.scroll_to_mark(&self.buffer.get_insert(), 0.0, true, 0.0, 0.4);
+    }
+
     fn tell_editable(&self) {
         let read_only = self.input.is_read_only();
         self.view.set_editable(self.editable && !read_only);
@@ -269,7 +291,7 @@ impl TextPage {
     }
 
     fn tell_caret(&self) {
-        if let Some(caret) = self.input.caret().and_then(|caret| serde_json::to_value(caret).ok()) {
+        if let Some(caret) = self.place() {
             // A busy session gets the next position instead.
             let _ = self.handle.presence(CURSOR, caret);
         }

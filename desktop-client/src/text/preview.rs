@@ -252,7 +252,7 @@ impl Preview {
 }
 
 /// The characters from some lines above a place to some lines below it.
-fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32> {
+pub(super) fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32> {
     let (mut start, mut end) = (place, place);
     start.backward_lines(above);
     end.forward_lines(below);

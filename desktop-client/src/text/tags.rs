@@ -20,6 +20,9 @@ const HIDDEN_SIZE: i32 = 8;
 /// Pango takes an opacity of 0 for none given.
 const CLEAR: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.001);
 
+/// The line below a misspelt word.
+const RED: gdk::RGBA = gdk::RGBA::new(0.93, 0.2, 0.23, 1.0);
+
 /// The background of code. It suits the light and the dark style.
 pub(super) const SHADE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.13);
 
@@ -39,6 +42,8 @@ pub(super) enum Look {
     Link,
     /// The label of a footnote.
     Raised,
+    /// A word that no dictionary has.
+    Misspelt,
     Mark,
     Blank,
     Hidden,
@@ -105,6 +110,7 @@ impl Look {
             Look::Link => tag.underline(pango::Underline::Single),
             Look::Raised => tag.scale(RAISED_SCALE).rise(5 * pango::SCALE),
             Look::Room(room) => tag.pixels_below_lines(room),
+            Look::Misspelt => tag.underline(pango::Underline::Error).underline_rgba(&RED),
             Look::Blank => tag.foreground_rgba(&CLEAR),
             Look::Hidden => tag.foreground_rgba(&CLEAR).size(HIDDEN_SIZE),
             Look::Row => tag.pixels_above_lines(6).pixels_below_lines(6),

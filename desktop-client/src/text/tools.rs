@@ -75,6 +75,7 @@ impl Tools {
             root: gtk::ScrolledWindow::builder()
                 .vscrollbar_policy(gtk::PolicyType::Never)
                 .hscrollbar_policy(gtk::PolicyType::External)
+                .css_classes(["tool-row"])
                 .build(),
             formats: gtk::Box::builder().hexpand(true).build(),
             source: button(tr("Show the source"), &SOURCE),
@@ -127,6 +128,9 @@ impl Tools {
         view.bind_property("editable", &tools.formats, "sensitive").sync_create().build();
         let row = gtk::Box::builder().css_classes(["text-tools"]).build();
         row.append(&tools.formats);
+        let find: gtk::Button = button(tr("Find (Ctrl+F)"), &Icon::Named("edit-find-symbolic"));
+        find.set_action_name(Some("win.find"));
+        row.append(&find);
         let headings = menu_button(tr("Outline"));
         headings.set_child(Some(&icon(&OUTLINE)));
         headings.set_has_frame(false);

@@ -8,6 +8,8 @@ use relm4::{adw, gtk};
 use shared::limits::DOCUMENT_TITLE_BYTES_MAX;
 
 use super::named::named;
+use super::narrow::is_narrow;
+use super::panel::row;
 use crate::i18n::tr;
 
 /// Description of the shortcuts window.
@@ -29,7 +31,7 @@ pub fn ask(
     let entry: gtk::Entry = named(label);
     entry.set_text(text);
     confirm_on_return(&entry);
-    entry.set_width_chars(32);
+    entry.set_max_width_chars(32);
     entry.set_max_length(i32::try_from(DOCUMENT_TITLE_BYTES_MAX / 4).unwrap_or(i32::MAX));
     let dialog = question(window, [heading, hint, verb], adw::ResponseAppearance::Suggested);
     dialog.set_extra_child(Some(&entry));
@@ -119,8 +121,35 @@ pub fn shortcuts(window: &adw::ApplicationWindow) {
     else {
         return;
     };
-    shortcuts.set_transient_for(Some(window));
-    shortcuts.present();
+    let shown = if is_narrow(window) { as_list(&shortcuts, window.width()) } else { shortcuts.upcast() };
+    shown.set_transient_for(Some(window));
+    shown.present();
+}
+
+/// Turns the window of shortcuts into one column that scrolls. GTK's own has two, and cannot shrink.
+fn as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
+    let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
+    let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];
+    while let Some(widget) = waiting.pop() {
+        let words = |name| widget.property::<Option<String>>(name).unwrap_or_default();
+        if widget.is::<gtk::ShortcutsGroup>() {
+            group = adw::PreferencesGroup::builder().title(glib::markup_escape_text(&words("title"))).build();
+            page.add(&group);
+        } else if widget.is::<gtk::ShortcutsShortcut>()
+            && widget.ancestor(gtk::ShortcutsGroup::static_type()).is_some()
+        {
+            let keys: Vec<_> = (words("accelerator").split(' ').filter_map(gtk::accelerator_parse))
+                .map(|(key, modifiers)| gtk::accelerator_get_label(key, modifiers))
+                .collect();
+            group.add(&row(&words("title"), &keys.join(", "), []));
+        }
+        waiting.extend(std::iter::successors(widget.last_child(), WidgetExt::prev_sibling));
+    }
+    shortcuts.destroy();
+    let list =
+        adw::PreferencesWindow::builder().title(tr("Shortcuts")).default_width(width).modal(true).build();
+    list.add(&page);
+    list.upcast()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
+use super::narrow::wrapping;
 use crate::i18n::tr;
 
 /// The page of a window in which no document is open.
@@ -17,9 +18,8 @@ pub fn no_document() -> adw::StatusPage {
         .action_name("win.new-sheet")
         .css_classes(["pill"])
         .build();
-    let buttons = gtk::Box::builder().spacing(12).halign(gtk::Align::Center).build();
-    buttons.append(&new_text);
-    buttons.append(&new_sheet);
+    let buttons = wrapping([new_text, new_sheet]);
+    buttons.set_halign(gtk::Align::Center);
     adw::StatusPage::builder()
         .icon_name("x-office-document-symbolic")
         .title(tr("Write Together"))

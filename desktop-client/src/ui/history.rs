@@ -46,7 +46,10 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         gtk::FlowBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["toolbar"]).build();
     let column =
         |width| gtk::Box::builder().orientation(gtk::Orientation::Vertical).width_request(width).build();
-    let (left, right, content) = (column(250), column(300), gtk::Box::default());
+    let (left, right) = (column(250), column(300));
+    let tools = gtk::Box::builder().orientation(gtk::Orientation::Vertical).css_classes(["toolbar"]).build();
+    left.add_css_class("background");
+    left.append(&tools);
     left.append(
         &gtk::ScrolledWindow::builder()
             .child(&list)
@@ -57,9 +60,19 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     left.set_hexpand(false);
     right.append(&legend);
     right.append(&gtk::ScrolledWindow::builder().child(&view).hexpand(true).vexpand(true).build());
-    content.append(&left);
-    content.append(&gtk::Separator::new(gtk::Orientation::Vertical));
-    content.append(&right);
+    // In a narrow dialog, the versions lie over the changes.
+    let separator = gtk::Separator::new(gtk::Orientation::Vertical);
+    let content = adw::Flap::builder().flap(&left).separator(&separator).content(&right).build();
+    let toggle: gtk::ToggleButton = named(tr("Show versions"));
+    toggle.set_icon_name("sidebar-show-symbolic");
+    toggle.set_tooltip_text(Some(tr("Show versions")));
+    content.bind_property("reveal-flap", &toggle, "active").bidirectional().sync_create().build();
+    content.bind_property("folded", &toggle, "visible").sync_create().build();
+    list.connect_row_activated(glib::clone!(
+        #[weak]
+        content,
+        move |_, _| content.set_reveal_flap(!content.is_folded())
+    ));
     let parts = History {
         path: format!("/documents/{}", path_segment(id.as_str())),
         list,
@@ -73,27 +86,21 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     };
     let panel = Panel::open(around, &tr!("History of “{title}”", title), (1000, 640), &content, parts);
     let modes = [(false, tr("Changes")), (true, tr("Who wrote what"))];
-    panel.header.pack_start(&panel.choice(tr("View"), (&modes, &false), async |panel, shows_authors| {
+    panel.header.pack_start(&toggle);
+    tools.append(&panel.choice(tr("View"), (&modes, &false), async |panel, shows_authors| {
         panel.parts.shows_authors.set(shows_authors);
         panel.show().await.map(drop)
     }));
-    panel.header.pack_start(&panel.button(
-        tr("Name Current…"),
-        tr("Name the current version"),
-        async |panel| {
-            let asked = dialogs::ask(
-                &panel.window,
-                [tr("Name the Current Version"), "", tr("Name"), tr("_Save")],
-                "",
-            );
-            let Some(name) = asked.await else { return Ok(()) };
-            panel
-                .api
-                .change(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
-                .await?;
-            panel.read().await
-        },
-    ));
+    tools.append(&panel.button(tr("Name Current…"), tr("Name the current version"), async |panel| {
+        let asked =
+            dialogs::ask(&panel.window, [tr("Name the Current Version"), "", tr("Name"), tr("_Save")], "");
+        let Some(name) = asked.await else { return Ok(()) };
+        panel
+            .api
+            .change(Method::POST, &format!("{}/versions", panel.parts.path), json!({ "name": name }))
+            .await?;
+        panel.read().await
+    }));
     let restore = panel.button(tr("Restore"), tr("Restore this version"), async |panel| {
         panel.go_back(&format!("versions/{}/restore", panel.id_at(panel.place())), Value::Null).await
     });
@@ -230,7 +237,7 @@ impl Panel<History> {
             format!("<span alpha='60%'> · {}</span>", tr("Take back…"))
         };
         let words = format!("<span color='{color}'>●</span> {name}{offer}");
-        button.set_child(Some(&gtk::Label::builder().use_markup(true).label(words).build()));
+        button.set_child(Some(&gtk::Label::builder().use_markup(true).wrap(true).label(words).build()));
         button.set_sensitive(!offer.is_empty());
         button.set_halign(gtk::Align::Start);
         button

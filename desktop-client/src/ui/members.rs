@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use shared::limits::AUDIT_LISTED_MAX;
 
 use super::dialogs;
+use super::narrow::wrapping;
 use super::panel::{
     Outcome, Panel, Rows, at_minute, choice_row, chosen, entered, facts, name_of, row, translated_choices,
     words,
@@ -56,10 +57,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
         (adw::PreferencesPage::new(), adw::PreferencesGroup::new(), choice_row(tr("Role"), &ROLES));
     let [name, email] = [tr("Name"), tr("Email (for single sign-on)")]
         .map(|title| adw::EntryRow::builder().title(title).build());
-    let buttons = gtk::Box::builder().spacing(12).margin_top(12).build();
-    for widget in
-        [name.upcast_ref::<gtk::Widget>(), email.upcast_ref(), role.upcast_ref(), buttons.upcast_ref()]
-    {
+    for widget in [name.upcast_ref::<gtk::Widget>(), email.upcast_ref(), role.upcast_ref()] {
         form.add(widget);
     }
     page.add(&form);
@@ -68,12 +66,14 @@ pub fn open(around: (&adw::ApplicationWindow, Api), root: String) {
     let panel = Panel::open(around, tr("Members"), (760, 680), &page, parts);
     let invite = panel.button(tr("Invite"), tr("Invite"), async |panel| panel.add(false).await);
     invite.add_css_class("suggested-action");
-    buttons.append(&invite);
-    buttons.append(&panel.button(
-        tr("Make a Token for a Program"),
-        tr("Make a token for a program"),
-        async |panel| panel.add(true).await,
-    ));
+    let token =
+        panel.button(tr("Make a Token for a Program"), tr("Make a token for a program"), async |panel| {
+            panel.add(true).await
+        });
+    let buttons = wrapping([invite, token]);
+    buttons.set_halign(gtk::Align::Start);
+    buttons.set_margin_top(12);
+    form.add(&buttons);
     panel.parts.name.grab_focus();
     panel.run(async |panel| panel.read().await);
 }

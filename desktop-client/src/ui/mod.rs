@@ -12,6 +12,7 @@
 //! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
 //!   [`members`], [`cluster`].
 //! - [`named`]: names of widgets for screen readers. [`keys`]: keys that type.
+//! - [`narrow`]: parts that give way in a narrow window.
 //! - [`style`]: colours and sizes; [`contrast`]: letters on the colour of a person.
 
 use std::time::Duration;
@@ -27,6 +28,7 @@ pub mod history;
 pub mod keys;
 pub mod members;
 pub mod named;
+pub mod narrow;
 pub mod other_roots;
 pub mod panel;
 pub mod people;

@@ -9,6 +9,7 @@ use relm4::{adw, gtk};
 use rustidocs_document::people::Author;
 
 use super::named::{icon_button, named};
+use super::narrow::{cut_choice, is_narrow, wrapping};
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
 
@@ -46,7 +47,7 @@ impl<T: 'static> Panel<T> {
         column.append(&toasts);
         let window =
             adw::Window::builder().transient_for(parent).modal(true).title(title).content(&column).build();
-        window.set_default_size(width, height);
+        window.set_default_size(if is_narrow(parent) { parent.width() } else { width }, height);
         let keys = gtk::ShortcutController::new();
         let close = gtk::NamedAction::new("window.close");
         keys.add_shortcut(gtk::Shortcut::new(gtk::ShortcutTrigger::parse_string("Escape"), Some(close)));
@@ -111,6 +112,7 @@ impl<T: 'static> Panel<T> {
             choices.iter().position(|it| it.0 == *value).and_then(|at| at.try_into().ok()).unwrap_or(0),
         );
         choice.set_valign(gtk::Align::Center);
+        cut_choice(&choice);
         let values: Vec<V> = choices.iter().map(|it| it.0.clone()).collect();
         let (panel, work) = (Rc::downgrade(self), Rc::new(work));
         choice.connect_selected_notify(move |choice| {
@@ -173,7 +175,11 @@ pub fn row(title: &str, facts: &str, controls: impl IntoIterator<Item = gtk::Wid
     let row = adw::ActionRow::builder().use_markup(false).build();
     row.set_title(title);
     row.set_subtitle(facts);
-    controls.into_iter().for_each(|control| row.add_suffix(&control));
+    match &controls.into_iter().collect::<Vec<_>>()[..] {
+        [] => {}
+        [one] => row.add_suffix(one),
+        several => row.add_suffix(&wrapping(several.iter().cloned())),
+    }
     row
 }
 

@@ -1,6 +1,7 @@
 //! The documents: a list to choose from, with a search field, views and folders.
 
 use std::cell::RefCell;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,12 +13,14 @@ use rustidocs_document::Kind;
 use rustidocs_document::catalog::{Search, View};
 use rustidocs_document::people::Role;
 use shared::names::DocumentId;
+use shared::rt::time::now_ms;
 
 use super::named::{menu_button, named};
-use super::panel::facts;
+use super::panel::{facts, local_time};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
 use crate::session::{DirectoryError, Entry, Wanted};
+use crate::sheet::tools::icons::drawn;
 
 /// Time after which GTK has laid out new rows of the list: some frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
@@ -55,13 +58,12 @@ pub struct Sidebar {
 #[derive(Debug, Clone)]
 struct Row {
     row: gtk::ListBoxRow,
+    time: gtk::Label,
     facts: gtk::Label,
     more: gtk::MenuButton,
     entry: Entry,
     /// Its place in the answer to the search.
     found: Option<usize>,
-    /// Sort key of the title, in the order of the person's language, and with 9 before 10.
-    place: glib::FilenameCollationKey,
 }
 
 impl Sidebar {
@@ -313,7 +315,8 @@ fn wanted(search: &gtk::SearchEntry, views: &gtk::DropDown) -> Wanted {
     }
 }
 
-/// Sorts and hides rows. Titles are searched at once. The service finds the rest.
+/// Sorts rows, the last changed first, and hides some. Titles are searched at once. The service finds the
+/// rest.
 fn arrange(
     list: &gtk::ListBox,
     rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
@@ -323,9 +326,12 @@ fn arrange(
     let (known, choice) = (Rc::clone(rows), views.clone());
     list.set_sort_func(move |a, b| {
         let known = known.borrow();
-        let is_by_time = VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == View::Recent);
-        let key =
-            |row| row_of(&known, row).map(|it| (it.found.filter(|_| is_by_time), &it.place, &it.entry.id));
+        let is_by_visit =
+            VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == View::Recent);
+        let key = |row| {
+            row_of(&known, row)
+                .map(|it| (it.found.filter(|_| is_by_visit), Reverse(it.entry.facts.modified), &it.entry.id))
+        };
         key(a).cmp(&key(b)).into()
     });
     let (known, search, views) = (Rc::clone(rows), search.clone(), views.clone());
@@ -344,6 +350,9 @@ fn described(row: Row) -> Row {
         Some(excerpt) => excerpt.clone(),
         None => facts(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
     };
+    let is_this_year = local_time(about.modified, "%Y") == local_time(now_ms(), "%Y");
+    row.time.set_label(&local_time(about.modified, if is_this_year { "%-d %b, %R" } else { "%-d %b %Y" }));
+    row.time.set_visible(about.modified > 0 && about.excerpt.is_none());
     row.facts.set_label(&words);
     row.facts.set_tooltip_text(Some(&words));
     row.facts.set_visible(!words.is_empty());
@@ -382,11 +391,41 @@ fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
     }
 }
 
-fn row(entry: Entry) -> Row {
-    let icon = match entry.kind {
-        Kind::Text => "x-office-document-symbolic",
-        Kind::Sheet => "x-office-spreadsheet-symbolic",
+/// A blue page or a green grid, as in the browser. The theme's icons for the two look alike.
+fn kind_icon(kind: Kind) -> gtk::DrawingArea {
+    let (class, lines): (_, &[&[(u8, u8)]]) = match kind {
+        Kind::Text => (
+            "accent",
+            &[
+                &[(4, 1), (12, 1), (16, 5), (16, 19), (4, 19), (4, 0)],
+                &[(7, 9), (13, 9)],
+                &[(7, 13), (13, 13)],
+            ],
+        ),
+        Kind::Sheet => (
+            "success",
+            &[
+                &[(1, 3), (19, 3), (19, 17), (1, 17), (1, 2)],
+                &[(1, 5), (19, 5)],
+                &[(1, 11), (19, 11)],
+                &[(7, 3), (7, 17)],
+                &[(13, 3), (13, 17)],
+            ],
+        ),
     };
+    let icon = drawn(20, 20, move |context, color| {
+        context.set_source_color(color);
+        for line in lines {
+            line.iter().for_each(|(x, y)| context.line_to((*x).into(), (*y).into()));
+            // A surface that cannot be drawn to has no icon.
+            let _ = context.stroke();
+        }
+    });
+    icon.add_css_class(class);
+    icon
+}
+
+fn row(entry: Entry) -> Row {
     let label = gtk::Label::builder()
         .label(&entry.title)
         .tooltip_text(&entry.title)
@@ -400,13 +439,17 @@ fn row(entry: Entry) -> Row {
     let lines =
         gtk::Box::builder().orientation(gtk::Orientation::Vertical).valign(gtk::Align::Center).build();
     lines.append(&label);
-    lines.append(&facts);
+    let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
+    let below = gtk::Box::builder().spacing(8).build();
+    below.append(&time);
+    below.append(&facts);
+    lines.append(&below);
     let more = menu_button(tr("More about this document"));
     more.set_icon_name("view-more-symbolic");
     more.set_valign(gtk::Align::Center);
     more.set_css_classes(&["flat", "circular", "more"]);
     let content = gtk::Box::builder().spacing(10).css_classes(["document-row"]).build();
-    content.append(&gtk::Image::from_icon_name(icon));
+    content.append(&kind_icon(entry.kind));
     content.append(&lines);
     content.append(&more);
     let kind = match entry.kind {
@@ -423,6 +466,5 @@ fn row(entry: Entry) -> Row {
         move |_, _, _, _| more.popup()
     ));
     row.add_controller(click);
-    let place = entry.title.to_lowercase().into();
-    described(Row { row, facts, more, entry, found: None, place })
+    described(Row { row, time, facts, more, entry, found: None })
 }

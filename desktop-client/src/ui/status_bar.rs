@@ -19,7 +19,7 @@ impl StatusBar {
     #[expect(clippy::new_without_default, reason = "making widgets is no default")]
     pub fn new() -> StatusBar {
         let icon = gtk::Image::builder().pixel_size(14).build();
-        let saved = gtk::Label::builder().xalign(0.0).build();
+        let saved = gtk::Label::builder().xalign(0.0).wrap(true).build();
         let summary = gtk::Label::builder()
             .css_classes(["dim-label", "numeric"])
             .hexpand(true)

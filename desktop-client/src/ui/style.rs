@@ -5,6 +5,9 @@ const CSS: &str = "
 .document-text, .document-text text { background-color: @view_bg_color; }
 .text-tools { padding: 3px 4px; background-color: @view_bg_color; border-bottom: 1px solid @borders; }
 .text-tools button { min-height: 28px; min-width: 26px; padding: 0; }
+row .wrapping { margin: 6px 0; }
+.tool-row > undershoot.left { background: linear-gradient(to right, alpha(@window_fg_color, 0.3), transparent 12px); }
+.tool-row > undershoot.right { background: linear-gradient(to left, alpha(@window_fg_color, 0.3), transparent 12px); }
 .status-bar { padding: 5px 12px; min-height: 20px; font-size: 0.92em; }
 .status-bar .concern { color: @warning_color; font-weight: bold; }
 .offline-banner { background-color: alpha(@warning_bg_color, 0.22); padding: 8px 14px; }

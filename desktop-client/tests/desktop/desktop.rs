@@ -199,6 +199,7 @@ impl Screen {
             prepared(command, &self.folder, &self.display, &self.bus)
                 .env("GTK_IM_MODULE", "gtk-im-context-simple")
                 .env("LANGUAGE", self.language)
+                .env("DICPATH", &self.folder)
                 .env("XDG_STATE_HOME", state)
                 .env("RUSTIDOCS_LOG", "info")
         });
@@ -312,6 +313,26 @@ impl Window {
         // A tooltip would open where the pointer rests. It is a window of its own, and would take the keys.
         chain.extend(["mouseup", "1", "mousemove", "--window", &id, "1", "1"].map(str::to_owned));
         self.xdotool(&chain.iter().map(String::as_str).collect::<Vec<_>>());
+    }
+
+    /// Gives the window a size, and waits until it has that. GTK grows again if its content does not fit.
+    #[track_caller]
+    pub(crate) fn takes_size(&self, width: u32, height: u32) {
+        let id = self.x11_id().expect("the window is open");
+        self.xdotool(&["windowsize", &id, &width.to_string(), &height.to_string()]);
+        self.wait_size(width, height);
+    }
+
+    /// Waits until the window has this size, and its content fits.
+    #[track_caller]
+    pub(crate) fn wait_size(&self, width: u32, height: u32) {
+        let id = self.x11_id().expect("the window is open");
+        self.wait_for(&format!("a window of {width} × {height}"), |sight| {
+            let mut ask = Command::new("xdotool");
+            let told = ask.env("DISPLAY", &self.display).args(["getwindowgeometry", &id]).output();
+            String::from_utf8_lossy(&told.expect("xdotool").stdout).contains(&format!(" {width}x{height}"))
+                && sight.area("Main menu").is_some_and(|[left, ..]| left.cast_unsigned() < width)
+        });
     }
 
     /// Goes to a cell of the sheet by its name.

@@ -13,7 +13,7 @@
 //! - [`browsers`]: people in browsers, who write with somebody at a window.
 //! - [`hosting`]: people on other machines, at a service that is hosted as the guide says.
 //! - [`other_editors`]: documents that other editors keep in a form of their own.
-//! - [`start`]: windows that cannot be opened.
+//! - [`start`]: windows that cannot be opened. [`resume`]: what the next window remembers.
 //! - [`snapshots`]: the document service saves edits that are made by RESP.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "tests fail by panicking")]
@@ -29,6 +29,7 @@ mod kills;
 mod other_editors;
 mod outages;
 mod parity;
+mod resume;
 mod sharing;
 mod sheets;
 mod sight;

@@ -32,7 +32,9 @@ pub(super) fn of_libraries(package: &Package) -> Result<String, String> {
         "doc-service" => [crates(&["doc-service", "cluster"])?, of_the_page()?].concat(),
         other => crates(&[other])?,
     };
-    let mut list = "The programs contain these libraries. The texts of their licences follow.\n\n".to_owned();
+    let mut list = "The programs contain these libraries. The texts of their licences follow.\n\
+                    Their sources are at crates.io or npmjs.com, under these names and versions.\n\n"
+        .to_owned();
     let mut texts: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (name, folder) in &libraries {
         list += &format!("{name}\n");

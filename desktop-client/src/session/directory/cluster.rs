@@ -133,5 +133,6 @@ async fn until<T>(
 }
 
 fn entry(meta: Meta) -> Entry {
-    Entry { id: meta.id, kind: meta.kind, title: meta.title, facts: super::Facts::default() }
+    let facts = super::Facts { modified: meta.modified, ..super::Facts::default() };
+    Entry { id: meta.id, kind: meta.kind, title: meta.title, facts }
 }

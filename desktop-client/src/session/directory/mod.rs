@@ -10,7 +10,7 @@ use hyper::Method;
 use rustidocs_document::Kind;
 use rustidocs_document::catalog::View;
 use rustidocs_document::people::Role;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 
 use super::Body;
@@ -34,10 +34,12 @@ pub struct Entry {
     pub facts: Facts,
 }
 
-/// The facts about a document for one person. A cluster without a service tells none.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+/// The facts about a document for one person. A cluster without a service tells only the time.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Facts {
+    /// Time of its last change, Unix milliseconds.
+    pub modified: u64,
     /// The person's role in it.
     pub role: Option<Role>,
     /// Its folder, or nothing.
@@ -215,8 +217,8 @@ impl Directory {
 }
 
 /// A document as JSON. Fields of other versions are ignored.
-#[derive(Debug, Deserialize)]
-struct Meta {
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Meta {
     id: String,
     kind: String,
     #[serde(default)]
@@ -226,8 +228,12 @@ struct Meta {
 }
 
 impl Meta {
+    pub(super) fn of(Entry { id, kind, title, facts }: Entry) -> Meta {
+        Meta { id: id.to_string(), kind: kind.as_str().to_owned(), title, facts }
+    }
+
     /// Returns `None` if this version cannot open the document.
-    fn entry(self) -> Option<Entry> {
+    pub(super) fn entry(self) -> Option<Entry> {
         let id: DocumentId = self.id.parse().ok()?;
         let kind = self.kind.parse().ok()?;
         let title = if self.title.trim().is_empty() { id.to_string() } else { self.title };

@@ -155,6 +155,21 @@ impl Folder {
         Ok(())
     }
 
+    /// Removes the local copies of all documents. The journals stay: nobody else has their edits.
+    pub(in crate::session) fn forget_copies(&self) {
+        for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {
+            for kind in [Kind::Text, Kind::Sheet] {
+                // Most documents have only one of the two.
+                let _ = fs::remove_file(document.path().join(format!("{}.{COPY}", kind.as_str())));
+            }
+        }
+    }
+
+    /// The folder itself. Names with a dot are free there: no document gets one.
+    pub(in crate::session) fn root(&self) -> &Path {
+        &self.root
+    }
+
     fn copy_path(&self, document: &DocumentId, kind: Kind) -> PathBuf {
         self.of(document).join(format!("{}.{COPY}", kind.as_str()))
     }

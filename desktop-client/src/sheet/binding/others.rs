@@ -2,9 +2,10 @@
 
 use std::rc::Rc;
 
+use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, glib};
 use rustidocs_document::people::presence::SheetCursor;
-use rustidocs_sheet::Sheet;
+use rustidocs_sheet::{Position, Sheet};
 
 use super::Binding;
 use crate::session::person::Peer;
@@ -56,11 +57,33 @@ impl Binding {
         });
     }
 
+    /// The person's own selection, by the ids of its sheet, rows and columns.
+    pub(in crate::sheet) fn cursor(&self) -> Option<serde_json::Value> {
+        let selection = self.selection();
+        serde_json::to_value(self.with_sheet(|_, sheet| sheet.cursor(&selection))??).ok()
+    }
+
+    /// Selects the cells of an earlier [`Binding::cursor`], if they are still there.
+    pub(in crate::sheet) fn return_to(self: &Rc<Self>, cursor: serde_json::Value) {
+        let Ok(cursor) = serde_json::from_value::<SheetCursor>(cursor) else { return };
+        let find = |sheet: &Sheet| Some((sheet.id().clone(), sheet.selected(&cursor)?));
+        let found = self.replica.borrow().workbook().sheets().iter().find_map(find);
+        let Some((sheet, selection)) = found else { return };
+        self.go_to(&sheet, selection.range());
+        // A grid without a size has scrolled the cell into its corner.
+        self.parts.grid.add_tick_callback(move |grid, _| {
+            if grid.height() == 0 {
+                return glib::ControlFlow::Continue;
+            }
+            grid.reveal(Position::default());
+            grid.reveal(selection.active);
+            glib::ControlFlow::Break
+        });
+    }
+
     /// Sends the person's own selection to the others.
     pub(super) fn tell_selection(&self) {
-        let selection = self.selection();
-        let cursor = self.with_sheet(|_, sheet| sheet.cursor(&selection));
-        if let Some(cursor) = cursor.flatten().and_then(|cursor| serde_json::to_value(cursor).ok()) {
+        if let Some(cursor) = self.cursor() {
             // A busy session gets the next selection instead.
             let _ = self.outgoing.handle().presence(SHEET, cursor);
         }

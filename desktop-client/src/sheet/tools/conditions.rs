@@ -14,6 +14,10 @@ use super::menus::color;
 use super::toggle;
 use crate::i18n::tr;
 use crate::ui::named::{icon_button, named};
+use crate::ui::narrow::cut_choice;
+
+/// Colours side by side. More would not fit into a narrow window.
+const COLORS_IN_ROW: i32 = 5;
 
 /// A rule in the list.
 pub struct Listed {
@@ -69,7 +73,7 @@ pub fn open(
     let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
     let list =
         gtk::ListBox::builder().selection_mode(gtk::SelectionMode::None).css_classes(["boxed-list"]).build();
-    let error = gtk::Label::builder().css_classes(["error"]).visible(false).build();
+    let error = gtk::Label::builder().css_classes(["error"]).wrap(true).visible(false).build();
     let dialog = Rc::new(Dialog { list, error, ask: Box::new(ask) });
     content.append(&dialog.list);
     content.append(&form(&dialog));
@@ -93,11 +97,12 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     let tests = gtk::StringList::new(&Test::ALL.map(name));
     let test: gtk::DropDown = named(tr("Condition"));
     test.set_model(Some(&tests));
+    cut_choice(&test);
     let values = [tr("Value"), tr("Second value")].map(|name| {
         let entry: gtk::Entry = named(name);
         entry.set_placeholder_text(Some(name));
         entry.set_hexpand(true);
-        entry.set_width_chars(8);
+        entry.set_max_width_chars(8);
         entry
     });
     let chosen =
@@ -116,9 +121,9 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
 
     let shades: Vec<Shade> = palette().collect();
     let shade = Rc::new(Cell::new(shades.first().copied()));
-    let colors = gtk::Box::builder().spacing(2).css_classes(["sheet-tools"]).build();
+    let colors = gtk::Grid::builder().css_classes(["sheet-tools"]).build();
     let mut first: Option<gtk::ToggleButton> = None;
-    for one in shades {
+    for (one, at) in shades.into_iter().zip(0..) {
         let button = toggle(tr(one.name));
         button.set_child(Some(&swatch(color(one.fill))));
         button.add_css_class("flat");
@@ -126,13 +131,14 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
         button.set_active(first.is_none());
         let shade = Rc::clone(&shade);
         button.connect_clicked(move |_| shade.set(Some(one)));
-        colors.append(&button);
+        colors.attach(&button, at % COLORS_IN_ROW, at / COLORS_IN_ROW, 1, 1);
         first.get_or_insert(button);
     }
     let add = gtk::Button::builder().label(tr("Add")).css_classes(["suggested-action"]).build();
     add.set_halign(gtk::Align::End);
+    add.set_valign(gtk::Align::End);
     add.set_hexpand(true);
-    colors.append(&add);
+    colors.attach(&add, COLORS_IN_ROW, 0, 1, 2);
     let weak = Rc::downgrade(dialog);
     add.connect_clicked(move |_| {
         let Some(dialog) = weak.upgrade() else { return };

@@ -17,7 +17,7 @@ pub fn ask(window: &gtk::Window, code: &str, number: f64, locale: Locale, done: 
     let entry: gtk::Entry = named(tr("Number format"));
     entry.set_text(code);
     confirm_on_return(&entry);
-    entry.set_width_chars(32);
+    entry.set_max_width_chars(32);
     entry.set_max_length(CODE_CHARS_MAX);
     let example = gtk::Label::builder().css_classes(["title-3", "numeric"]).selectable(true).build();
     let show = move |code: &str| format::show(number, Some(code), &locale);

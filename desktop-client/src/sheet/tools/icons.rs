@@ -13,7 +13,7 @@ use relm4::gtk::{cairo, gdk};
 pub(super) enum Icon {
     /// The letter A, with a colour below it.
     Letters,
-    /// A square, with a colour below it.
+    /// A bucket, with a colour below it.
     Fill,
     Wrap,
     Merge,
@@ -49,8 +49,9 @@ impl Icon {
         match self {
             Icon::Letters => &[&[(4.0, 11.0), (8.0, 1.5), (12.0, 11.0)], &[(5.5, 8.0), (10.5, 8.0)]],
             Icon::Fill => &[
-                &[(3.5, 2.5), (12.5, 2.5), (12.5, 10.5), (3.5, 10.5), (3.5, 2.5)],
-                &[(3.5, 10.5), (12.5, 2.5)],
+                &[(5.5, 0.5), (11.5, 6.5), (7.0, 11.0), (2.5, 6.5), (7.0, 2.0)],
+                &[(2.5, 6.5), (11.5, 6.5)],
+                &[(13.5, 8.0), (13.5, 11.0)],
             ],
             Icon::Wrap => &[
                 &[(2.0, 3.5), (14.0, 3.5)],

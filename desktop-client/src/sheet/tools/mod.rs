@@ -179,6 +179,7 @@ impl Toolbar {
             .child(&row)
             .vscrollbar_policy(gtk::PolicyType::Never)
             .hscrollbar_policy(gtk::PolicyType::External)
+            .css_classes(["tool-row"])
             .build();
         let [bold, italic, underline, strike] = fonts;
         let mut toggles: Vec<(gtk::ToggleButton, IsOn)> =

@@ -1,0 +1,253 @@
+//! The spell check: lines below unknown words near the screen, and suggestions in the context menu.
+//!
+//! # Layout
+//!
+//! - [`words`]: the words that are checked. [`dictionaries`]: those of the system.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::rc::Rc;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use gtk::gdk::{self, Key};
+use gtk::prelude::*;
+use gtk::{gio, glib};
+use relm4::{adw, gtk};
+
+use super::choices;
+use super::input::Input;
+use super::preview::around;
+use super::tags::{Look, Tags};
+use super::view::DocumentView;
+use crate::i18n::tr;
+
+mod dictionaries;
+mod words;
+
+use dictionaries::Dictionaries;
+
+/// Shortest time between two checks. So no key waits for one.
+const CHECK_WAIT: Duration = Duration::from_millis(300);
+
+/// Lines that are checked above and below the screen.
+const MARGIN_LINES: i32 = 10;
+
+/// Characters behind the screen that are read too: code may end there.
+const CONTEXT_CHARS: i32 = 4_000;
+
+/// The name under which the person's own words are kept, one in each line.
+const OWN_WORDS: &str = "words";
+
+/// They are read once, for the first text.
+static DICTIONARIES: OnceLock<Dictionaries> = OnceLock::new();
+
+/// The spell check of one view.
+pub(super) struct Spelling {
+    view: DocumentView,
+    input: Rc<Input>,
+    tags: Tags,
+    /// The part of the context menu that is about a word.
+    menu: gio::Menu,
+    /// The word of the menu. Marks follow the edits of others while the menu is open.
+    offered: RefCell<Option<(String, gtk::TextMark)>>,
+    own_words: RefCell<BTreeSet<String>>,
+    /// False for source code.
+    is_prose: Cell<bool>,
+    /// True from an edit until the person moves the caret.
+    is_typing: Cell<bool>,
+    is_planned: Cell<bool>,
+}
+
+impl Spelling {
+    /// Checks the text of a view while it can be edited. The view must be in its scrolled window.
+    pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Spelling> {
+        let spelling = Rc::new(Spelling {
+            view: view.clone(),
+            input: Rc::clone(input),
+            tags: Tags::new(&view.buffer(), &adw::StyleManager::default()),
+            menu: gio::Menu::new(),
+            offered: RefCell::default(),
+            own_words: RefCell::new(own_words()),
+            is_prose: Cell::new(true),
+            is_typing: Cell::new(false),
+            is_planned: Cell::new(false),
+        });
+        let weak = Rc::downgrade(&spelling);
+        let plan = move |is_typing: Option<bool>| {
+            let Some(spelling) = weak.upgrade() else { return };
+            is_typing.inspect(|is_typing| spelling.is_typing.set(*is_typing));
+            spelling.plan();
+        };
+        let (changed, moved, opened, loaded) = (plan.clone(), plan.clone(), plan.clone(), plan.clone());
+        view.buffer().connect_changed(move |_| changed(Some(true)));
+        view.buffer().connect_mark_set(move |buffer, _, mark| {
+            if *mark == buffer.get_insert() {
+                moved(Some(false));
+            }
+        });
+        view.connect_editable_notify(move |_| opened(Some(false)));
+        if let Some(adjustment) = view.vadjustment() {
+            let resized = plan.clone();
+            adjustment.connect_changed(move |_| resized(None));
+            adjustment.connect_value_changed(move |_| plan(None));
+        }
+        glib::spawn_future_local(async move {
+            if gio::spawn_blocking(|| _ = DICTIONARIES.get_or_init(load)).await.is_ok() {
+                loaded(None);
+            }
+        });
+        spelling.attach_menu();
+        spelling
+    }
+
+    /// Only Markdown and plain text are checked.
+    pub(super) fn set_title(self: &Rc<Self>, title: &str) {
+        let is_prose = rustidocs_markdown::is_markdown(title) || title.to_lowercase().ends_with(".txt");
+        if self.is_prose.replace(is_prose) != is_prose {
+            self.plan();
+        }
+    }
+
+    fn attach_menu(self: &Rc<Self>) {
+        let actions = gio::SimpleActionGroup::new();
+        for (name, act) in [("replace", Spelling::replace as fn(&Spelling, &str)), ("add", Spelling::add)] {
+            let (action, weak) =
+                (gio::SimpleAction::new(name, Some(glib::VariantTy::STRING)), Rc::downgrade(self));
+            action.connect_activate(move |_, word| {
+                if let Some((spelling, word)) = weak.upgrade().zip(word.and_then(|word| word.str())) {
+                    act(&spelling, word);
+                }
+            });
+            actions.add_action(&action);
+        }
+        self.view.insert_action_group("spelling", Some(&actions));
+        let whole = gio::Menu::new();
+        whole.append_section(None, &self.menu);
+        if let Some(others) = self.view.property::<Option<gio::MenuModel>>("extra-menu") {
+            whole.append_section(None, &others);
+        }
+        self.view.set_extra_menu(Some(&whole));
+
+        // Both come before the view opens its menu.
+        let phase = gtk::PropagationPhase::Capture;
+        let click =
+            gtk::GestureClick::builder().button(gdk::BUTTON_SECONDARY).propagation_phase(phase).build();
+        let weak = Rc::downgrade(self);
+        click.connect_pressed(move |_, _, x, y| {
+            let Some(spelling) = weak.upgrade() else { return };
+            let (x, y) =
+                spelling.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
+            spelling.offer(spelling.view.iter_at_location(x, y));
+        });
+        self.view.add_controller(click);
+        let (keys, weak) =
+            (gtk::EventControllerKey::builder().propagation_phase(phase).build(), Rc::downgrade(self));
+        keys.connect_key_pressed(move |_, key, _, _| {
+            if let Some(spelling) = weak.upgrade().filter(|_| matches!(key, Key::Menu | Key::F10)) {
+                spelling.offer(Some(spelling.caret()));
+            }
+            glib::Propagation::Proceed
+        });
+        self.view.add_controller(keys);
+    }
+
+    fn plan(self: &Rc<Self>) {
+        if DICTIONARIES.get().is_none() || self.is_planned.replace(true) {
+            return;
+        }
+        let weak = Rc::downgrade(self);
+        glib::timeout_add_local_once(CHECK_WAIT, move || {
+            if let Some(spelling) = weak.upgrade() {
+                spelling.is_planned.set(false);
+                spelling.mark();
+            }
+        });
+    }
+
+    /// Marks the unknown words near the screen, but not the one that is being typed.
+    fn mark(&self) {
+        let screen = self.view.visible_rect();
+        let [top, bottom] = [screen.y(), screen.y() + screen.height()].map(|y| self.view.line_at_y(y).0);
+        let chars = around(top, MARGIN_LINES, bottom.line() - top.line() + MARGIN_LINES);
+        let caret = Some(self.caret().offset()).filter(|_| self.is_typing.get());
+        let is_done = |word: &Range<i32>| caret.is_none_or(|at| at < word.start || word.end < at);
+        let wrong = self.unknown(chars.clone()).into_iter().filter(is_done);
+        self.tags.set(chars, wrong.map(|word| (Look::Misspelt, word)).collect());
+    }
+
+    /// The unknown words among these characters.
+    fn unknown(&self, chars: Range<i32>) -> Vec<Range<i32>> {
+        let is_checked = self.is_prose.get() && self.view.is_editable();
+        let Some(dictionaries) = DICTIONARIES.get().filter(|_| is_checked) else { return Vec::new() };
+        let (text, own) = (self.input.text(), self.own_words.borrow());
+        let source = text.slice(0..(chars.end + CONTEXT_CHARS) as usize);
+        let found =
+            words::words(&source, text.byte_of(chars.start as usize)..text.byte_of(chars.end as usize));
+        let is_unknown = |word: &str| dictionaries.lack(word) && !own.contains(&word.to_lowercase());
+        (found.into_iter().filter(|word| is_unknown(&source[word.clone()])))
+            .map(|word| text.scalar_of_byte(word.start) as i32..text.scalar_of_byte(word.end) as i32)
+            .collect()
+    }
+
+    /// Fills the menu for the word at a place, or empties it.
+    fn offer(&self, place: Option<gtk::TextIter>) {
+        let buffer = self.view.buffer();
+        self.menu.remove_all();
+        self.offered.take().inspect(|(_, mark)| buffer.delete_mark(mark));
+        let Some((place, dictionaries)) = place.zip(DICTIONARIES.get()) else { return };
+        let is_here = |word: &Range<i32>| (word.start..=word.end).contains(&place.offset());
+        let Some(chars) = self.unknown(around(place, 1, 1)).into_iter().find(is_here) else { return };
+        let [start, end] = [chars.start, chars.end].map(|at| buffer.iter_at_offset(at));
+        let word = String::from(start.text(&end));
+        let append = |label: &str, action, target: &str| {
+            let item = gio::MenuItem::new(Some(label), None);
+            item.set_action_and_target_value(Some(action), Some(&target.to_variant()));
+            self.menu.append_item(&item);
+        };
+        dictionaries.suggest(&word).iter().for_each(|better| append(better, "spelling.replace", better));
+        append(tr("Add to Dictionar_y"), "spelling.add", &word);
+        self.offered.replace(Some((word, buffer.create_mark(None, &start, false))));
+    }
+
+    /// Replaces the word of the menu, unless somebody has changed it meanwhile.
+    fn replace(&self, better: &str) {
+        let Some((word, mark)) = self.offered.borrow().clone() else { return };
+        let start = self.view.buffer().iter_at_mark(&mark).offset();
+        let chars = start..start + word.chars().count() as i32;
+        if self.view.is_editable()
+            && self.input.text().slice(chars.start as usize..chars.end as usize) == word
+        {
+            self.input.change([(chars, better)]);
+        }
+    }
+
+    fn add(&self, word: &str) {
+        // Another window may have added words.
+        let mut own = own_words();
+        own.insert(word.to_lowercase());
+        choices::keep(OWN_WORDS, own.iter().flat_map(|word| [word.as_str(), "\n"]).collect::<String>());
+        self.own_words.borrow_mut().extend(own);
+        self.mark();
+    }
+
+    fn caret(&self) -> gtk::TextIter {
+        self.view.buffer().iter_at_mark(&self.view.buffer().get_insert())
+    }
+}
+
+fn own_words() -> BTreeSet<String> {
+    choices::recall::<String>(OWN_WORDS).unwrap_or_default().lines().map(str::to_lowercase).collect()
+}
+
+/// Looks in the folders of `DICPATH`, which is Hunspell's variable, or else in those of the system.
+fn load() -> Dictionaries {
+    let usual =
+        [glib::user_data_dir()].into_iter().chain(glib::system_data_dirs()).map(|it| it.join("hunspell"));
+    let folders: Vec<_> = match std::env::var_os("DICPATH") {
+        Some(folders) => std::env::split_paths(&folders).collect(),
+        None => usual.collect(),
+    };
+    Dictionaries::load(&folders, &glib::language_names().into_iter().map(String::from).collect::<Vec<_>>())
+}
