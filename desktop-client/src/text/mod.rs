@@ -32,10 +32,10 @@ use crate::ui::find_bar::FindBar;
 use crate::ui::named::named;
 
 mod carets;
+pub(crate) mod choices;
 mod drawing;
 mod editing;
 mod figures;
-pub(crate) mod choices;
 mod find;
 mod input;
 mod ornaments;

@@ -100,7 +100,7 @@ impl DocumentView {
 }
 
 mod imp {
-    use super::*;
+    use crate::text::view::*;
 
     #[derive(Default)]
     pub struct DocumentView {
@@ -112,7 +112,7 @@ mod imp {
     #[glib::object_subclass]
     impl ObjectSubclass for DocumentView {
         const NAME: &'static str = "RustidocsDocumentView";
-        type Type = super::DocumentView;
+        type Type = crate::text::view::DocumentView;
         type ParentType = sourceview5::View;
     }
 

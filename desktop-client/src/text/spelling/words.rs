@@ -16,7 +16,7 @@ const AROUND: [char; 6] = ['\'', '’', '.', ':', '-', '_'];
 /// Returns the words in a part of a text, in bytes. The part begins and ends between words.
 pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
     let mut code = spans(text, part.clone(), None);
-    code.retain(|span| matches!(span.kind, Kind::Code | Kind::CodeBlock));
+    code.retain(|span| matches!(span.kind, Kind::Code | Kind::CodeBlock | Kind::Math));
     let tokens = (text[part].split_whitespace().flat_map(without_addresses))
         .flat_map(|chunk| {
             chunk.split(|it: char| !(it.is_alphanumeric() || is_accent(it) || JOINING.contains(it)))
@@ -63,7 +63,7 @@ mod tests {
                 "[the plan](plann), ![a cat](pictures/catt.png)and https://a.example/x?teh,bar",
                 "the plan cat and",
             ),
-            ("ana@exmaple.org main.rs snake_case GitHub API 3rd $x_i$ [^note] <br> 日本語", ""),
+            ("ana@exmaple.org main.rs snake_case GitHub API 3rd $a + bx + c$ [^note] <br> 日本語", ""),
             ("- [x] done|cell", "done cell"),
         ] {
             let found: Vec<_> = words(text, 0..text.len()).into_iter().map(|word| &text[word]).collect();
