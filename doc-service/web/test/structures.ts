@@ -1,4 +1,4 @@
-// Reads a list of texts as JSON, and prints their structures for `shared/markdown/src/tests/specifications.rs`.
+// Reads a list of texts as JSON, and prints their structures for `shared/markdown/src/tests/specification_test.rs`.
 
 import { json } from 'node:stream/consumers'
 import { syntaxTree } from '@codemirror/language'

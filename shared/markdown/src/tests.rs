@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-mod specifications;
+mod specification_test;
 
 const COMMANDS: [(&str, Command); 15] = [
     ("bold", Command::Bold),
