@@ -32,6 +32,7 @@
 //!   [`finding`]: the list as one person sees it, and the search.
 //! - [`catalog`]: the list of documents. [`outbox`]: messages that wait for a client, and reasons to close
 //!   its connection. [`announce`]: messages for all services. [`auth`]: rights of clients.
+//! - [`comments`]: the threads of documents, in the cluster.
 //! - [`history`]: versions and the trash, in an object store.
 //! - [`webhooks`]: tells other programs about documents. [`fetch`]: requests to other servers.
 //! - [`local_node`]: the node that runs beside the service. [`survey`]: the machines of the cluster.
@@ -50,6 +51,7 @@ pub mod auth;
 pub mod backup;
 pub mod beat;
 pub mod catalog;
+pub mod comments;
 pub mod config;
 pub mod control;
 pub mod directory;

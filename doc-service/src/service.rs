@@ -18,6 +18,7 @@ use crate::auth::sign_in::OidcSettings;
 use crate::auth::{Auth, Claims, Keys, Place, Places};
 use crate::beat::Beat;
 use crate::catalog::{Catalog, CatalogError, Found, Meta};
+use crate::comments::Comments;
 use crate::config::Settings;
 use crate::directory::Directory;
 use crate::export::{self, ExportError, Format, Turns};
@@ -222,6 +223,7 @@ impl Service {
             // A text that was just written by `SET` is in no log yet. A full cluster refuses to take it, and
             // must still delete.
             let _ = foreign::take(&self.catalog, &self.memory, id).await;
+            Comments::of(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
         }
         let links = self.auth.links.list(id, now_ms() / 1_000).await.unwrap_or_default();

@@ -62,6 +62,7 @@ impl App {
         self.server = options.server;
         (self.memory, self.last) = (Memory::read(&self.start.state, &self.server), None);
         self.show_kept_list();
+        self.connect_comments();
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }

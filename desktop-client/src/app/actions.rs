@@ -24,6 +24,7 @@ const KEYS: &[(&str, &[&str])] = &[
     ("win.undo", &["<Control>z"]),
     ("win.redo", &["<Control><Shift>z", "<Control>y"]),
     ("win.find", &["<Control>f", "<Control>h"]),
+    ("win.comment", &["<Control><Alt>m"]),
     ("win.shortcuts", &["<Control>question"]),
     ("window.close", &["<Control>w", "<Control>q"]),
 ];
@@ -52,6 +53,7 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("undo", || AppMsg::ToPage(PageInput::Undo)),
         does("redo", || AppMsg::ToPage(PageInput::Redo)),
         does("find", || AppMsg::ToPage(PageInput::Find)),
+        does("comment", || AppMsg::Comment),
         does("shortcuts", || AppMsg::Shortcuts),
         does("about", || AppMsg::About),
         about_one("rename", sender, AskAbout::Rename),

@@ -6,6 +6,7 @@
 //! - [`actions`]: actions of menus and keys. [`files`]: spreadsheet files.
 //! - [`asking`]: dialogs about documents and the team. [`account`]: the server, and signing in.
 //! - [`type_ahead`]: keys that wait for the page. [`resume`]: what the next start remembers.
+//! - [`comments`]: ties the panel of comments to the server and the page.
 
 use std::path::PathBuf;
 
@@ -36,6 +37,7 @@ use crate::ui::dialogs;
 mod account;
 mod actions;
 mod asking;
+mod comments;
 mod files;
 mod resume;
 mod type_ahead;
@@ -159,6 +161,8 @@ pub enum AppMsg {
     Notice(String),
     /// Removes the data beside the text or the sheets of the open document.
     RemoveOtherRoots,
+    /// Begins a comment on the selection.
+    Comment,
     /// A message for the open page.
     ToPage(PageInput),
     /// A message from the page with this opening id.
@@ -218,6 +222,7 @@ impl Component for App {
             from_file: None,
         };
         app.show_kept_list();
+        app.connect_comments();
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
         } else if let Some((id, kind)) = init.options.document {
@@ -268,6 +273,8 @@ impl Component for App {
                     self.window.toast(&error.to_string());
                 }
             }
+            AppMsg::Comment => self.window.comments.begin(),
+            AppMsg::ToPage(input) if self.is_for_comment(&input) => {}
             AppMsg::ToPage(input) => {
                 if let Some(open) = &self.open {
                     open.page.emit(input);
@@ -351,6 +358,7 @@ impl App {
         self.window.enable("save-file", kind == Kind::Sheet);
         self.window.select(Some(&id));
         self.note_opened(&id);
+        self.open_comments(&handle, &page);
         let status = Status::default();
         self.window.show_status(&status);
         self.window.show_people(&self.person, &[]);
@@ -499,7 +507,10 @@ impl App {
         match output {
             PageOutput::TakesKeys if self.is_creating => {}
             PageOutput::TakesKeys => self.window.keys.replay(),
-            PageOutput::Summary(words) => self.window.summarize(&words),
+            PageOutput::Summary(words) => {
+                self.window.summarize(&words);
+                self.window.comments.touch();
+            }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
             PageOutput::Notice(words) => self.window.toast(&words),
             PageOutput::Failed(words) => self.close_page_as(&words),

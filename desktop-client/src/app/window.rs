@@ -17,6 +17,7 @@ use crate::session::person::Peer;
 use crate::session::status::Status;
 use crate::session::{Listing, Person};
 use crate::ui::banner::Banner;
+use crate::ui::comments::Comments;
 use crate::ui::named::{icon_button, menu_button, named};
 use crate::ui::narrow::if_room;
 use crate::ui::other_roots::OtherRootsBanner;
@@ -51,6 +52,7 @@ pub(super) struct Window {
     people: People,
     banner: Banner,
     pub(super) other_roots: OtherRootsBanner,
+    pub(super) comments: Rc<Comments>,
     stack: gtk::Stack,
     closed: adw::StatusPage,
     status: StatusBar,
@@ -95,7 +97,10 @@ impl Window {
         let remove = sender.input_sender().clone();
         let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
         content.append(other_roots.widget());
-        content.append(&stack);
+        let notices = sender.input_sender().clone();
+        let comments = Comments::new(&stack, move |words| notices.emit(AppMsg::Notice(words)));
+        header.pack_end(&if_room(comments.button()));
+        content.append(comments.widget());
         content.append(status.widget());
         flap.set_content(Some(&content));
         flap.set_flap(Some(&sidebar_side(&sidebar)));
@@ -104,6 +109,9 @@ impl Window {
         root.set_content(Some(&toasts));
         let toggle = gio::PropertyAction::new("sidebar", &flap, "reveal-flap");
         root.add_action(&toggle);
+        let (show_comments, panel) = (gio::SimpleAction::new("comments", None), comments.widget().clone());
+        show_comments.connect_activate(move |_, _| panel.set_reveal_flap(!panel.reveals_flap()));
+        root.add_action(&show_comments);
         relm4::main_application().set_accels_for_action("win.sidebar", &["F9"]);
         let closing = sender.input_sender().clone();
         root.connect_close_request(move |_| {
@@ -121,6 +129,7 @@ impl Window {
             people,
             banner,
             other_roots,
+            comments,
             stack,
             closed,
             status,
@@ -146,6 +155,7 @@ impl Window {
         self.undo.set_visible(true);
         self.share.set_visible(can_share);
         self.enable("share", can_share);
+        self.enable("comments", can_share);
         self.show_undo(false, false);
         self.fold_sidebar();
     }
@@ -177,9 +187,11 @@ impl Window {
         self.undo.set_visible(false);
         self.share.set_visible(false);
         self.enable("share", false);
+        self.enable("comments", false);
         self.enable("save-file", false);
         self.enable("history", false);
         self.people.hide();
+        self.comments.close();
         self.banner.say(None);
         self.other_roots.show(&OtherRoots::default());
         self.select(None);
@@ -234,6 +246,7 @@ impl Window {
 
     pub(super) fn show_status(&self, status: &Status) {
         self.status.show(status);
+        self.comments.set_status(status);
         let is_reader = !status.may_write() && status.trouble.is_none();
         self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
         self.banner.say(status.banner().as_deref());
@@ -331,6 +344,7 @@ fn sidebar_side(sidebar: &Sidebar) -> gtk::Box {
 fn main_menu() -> gtk::MenuButton {
     let document = gio::Menu::new();
     document.append(Some(tr("_Find…")), Some("win.find"));
+    document.append(Some(tr("Comments")), Some("win.comments"));
     document.append(Some(tr("_Share…")), Some("win.share"));
     document.append(Some(tr("Version _History")), Some("win.history"));
     document.append(Some(tr("Save as _File…")), Some("win.save-file"));

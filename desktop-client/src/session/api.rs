@@ -76,7 +76,7 @@ impl Api {
     ///
     /// There is no document service, it cannot be reached, or it refuses.
     pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
-        let unsent = |error: SendError| DirectoryError::Refused(error.to_string());
+        let unsent = |error: SendError| DirectoryError::Unavailable(error.to_string());
         let (answer, answered) = oneshot::channel();
         send(&self.0, Command::Call(Call { method, path: path.to_owned(), body, answer })).map_err(unsent)?;
         answered.await.map_err(|_| unsent(SendError::Ended))?

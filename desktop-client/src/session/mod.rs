@@ -13,6 +13,7 @@
 //! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
 //! - [`logins`]: the links with which the person has signed in. [`memory`]: the list and the last
 //!   document, for the next start.
+//! - [`comments`]: threads, and the commands for them that wait on disk.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
 //! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
 //! - [`limits`]: all bounds.
@@ -32,6 +33,7 @@ use tokio::sync::mpsc::error::TrySendError;
 pub mod api;
 pub mod backoff;
 pub mod colors;
+pub mod comments;
 pub mod connect;
 pub mod connection;
 pub mod directory;

@@ -99,6 +99,9 @@ impl Status {
             return Some(match (&self.trouble, self.unsaved) {
                 (Some(why), 0) => why.clone(),
                 (Some(why), _) => format!("{why} {}", tr(COPY)),
+                (None, 0) if self.access.role == Role::Comment => {
+                    tr("You can comment on this document, but not change it.").to_owned()
+                }
                 (None, 0) => tr("You can read this document, but not change it.").to_owned(),
                 (None, _) => format!("{} {}", tr("You may only read this document now."), tr(COPY)),
             });

@@ -153,10 +153,8 @@ impl Worker {
         task::spawn(async move {
             match execute(&directory, &mailbox, request, deleted).await {
                 Ok(()) => {}
-                Err(DirectoryError::Refused(words) | DirectoryError::Barred(words)) => {
-                    return mailbox.notify(Notice::new(words));
-                }
                 Err(DirectoryError::Unreachable) => return mailbox.notify(Notice::new(tr(NEEDS_CONNECTION))),
+                Err(error) => return mailbox.notify(Notice::new(error.to_string())),
             }
             list(&directory, &mailbox, wanted).await;
         });

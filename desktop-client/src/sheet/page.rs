@@ -24,6 +24,7 @@ use crate::page::{PageInput, PageOutput};
 use crate::session::outgoing::Outgoing;
 use crate::session::replica::SheetReplica;
 use crate::session::{DocumentHandle, SendError};
+use crate::ui::comments::Subject;
 use crate::ui::dialogs;
 use crate::ui::find_bar::FindBar;
 
@@ -190,6 +191,11 @@ impl SheetPage {
     /// Returns the selected cells, for [`PageInput::Place`].
     pub fn place(&self) -> Option<serde_json::Value> {
         self.binding.cursor()
+    }
+
+    /// Returns the sheets as comments need them.
+    pub fn subject(&self) -> Rc<dyn Subject> {
+        Rc::new(Rc::clone(&self.binding))
     }
 
     /// Returns the document as it is shown, for a file.

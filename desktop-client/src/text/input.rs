@@ -12,6 +12,7 @@ use bytes::Bytes;
 use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
+use rustidocs_document::TextDocument;
 use rustidocs_document::text::VisibleText;
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
@@ -90,6 +91,11 @@ impl Input {
     /// Returns true if the text cannot be edited here, see [`TextReplica::is_read_only`].
     pub(super) fn is_read_only(&self) -> bool {
         self.replica.borrow().is_read_only()
+    }
+
+    /// Reads the document, unless another program keeps it in a form of its own.
+    pub(super) fn read<T>(&self, read: impl FnOnce(&TextDocument) -> Option<T>) -> Option<T> {
+        read(self.replica.borrow().document()?)
     }
 
     /// Returns true if the page must close.

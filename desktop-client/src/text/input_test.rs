@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use proptest::prelude::*;
-use rustidocs_document::{Kind, TextDocument};
+use rustidocs_document::Kind;
 
 use super::*;
 use crate::session::testing::{SentCommands, handle};

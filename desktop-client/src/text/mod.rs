@@ -10,6 +10,7 @@
 //! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
 //! - [`choices`]: source view and zoom, which are remembered.
 //! - [`find`]: search and replace. [`spelling`]: the spell check.
+//! - [`comments`]: marks the words of threads.
 //! - [`statistics`]: counts for the status bar.
 
 use std::cell::Cell;
@@ -33,6 +34,7 @@ use crate::ui::named::named;
 
 mod carets;
 pub(crate) mod choices;
+mod comments;
 mod drawing;
 mod editing;
 mod figures;

@@ -20,8 +20,12 @@ use super::panel::{
 use crate::i18n::{msgid, tr};
 use crate::session::Api;
 
-const ROLES: [(Role, &str); 3] =
-    [(Role::Write, msgid("Editor")), (Role::Read, msgid("Reader")), (Role::Admin, msgid("Administrator"))];
+const ROLES: [(Role, &str); 4] = [
+    (Role::Write, msgid("Editor")),
+    (Role::Comment, msgid("Commenter")),
+    (Role::Read, msgid("Reader")),
+    (Role::Admin, msgid("Administrator")),
+];
 
 struct Members {
     /// The beginning of the addresses of pages.

@@ -7,6 +7,7 @@
 //! - [`status_bar`], [`banner`]: connection and saving.
 //! - [`other_roots`]: the banner about data beside the text or the sheets.
 //! - [`empty`]: pages without a document.
+//! - [`comments`]: the threads beside a page.
 //! - [`find_bar`]: the find bar of a page.
 //! - [`dialogs`]: questions, about, shortcuts.
 //! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
@@ -20,6 +21,7 @@ use std::time::Duration;
 pub mod banner;
 pub mod changes;
 pub mod cluster;
+pub mod comments;
 pub mod contrast;
 pub mod dialogs;
 pub mod empty;

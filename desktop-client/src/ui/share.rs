@@ -21,16 +21,18 @@ use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError, Server};
 
 /// The rights that a link can give, with their words. The first one is chosen at first.
-const ROLES: [(Role, &str); 3] = [
+const ROLES: [(Role, &str); 4] = [
     (Role::Write, msgid("can write")),
+    (Role::Comment, msgid("can comment")),
     (Role::Read, msgid("can read")),
     (Role::Admin, msgid("can write, share and delete")),
 ];
 
 /// The rights of a member.
-const RIGHTS: [(Right, &str); 5] = [
+const RIGHTS: [(Right, &str); 6] = [
     (Right::Role(None), msgid("no access")),
     (Right::Role(Some(Role::Read)), msgid("can read")),
+    (Right::Role(Some(Role::Comment)), msgid("can comment")),
     (Right::Role(Some(Role::Write)), msgid("can write")),
     (Right::Role(Some(Role::Admin)), msgid("can write, share and delete")),
     (Right::Owner, msgid("owns it")),

@@ -28,11 +28,12 @@ const LAYOUT_WAIT: Duration = Duration::from_millis(120);
 const NO_DOCUMENTS: &str = msgid("No documents yet");
 
 /// The views. Folders follow them in the same choice.
-const VIEWS: [(View, &str); 4] = [
+const VIEWS: [(View, &str); 5] = [
     (View::All, msgid("All documents")),
     (View::Recent, msgid("Recent")),
     (View::Starred, msgid("Starred")),
     (View::Shared, msgid("Shared with me")),
+    (View::Comments, msgid("Comments for me")),
 ];
 
 /// The list of documents, with its search field.

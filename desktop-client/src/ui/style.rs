@@ -8,6 +8,18 @@ const CSS: &str = "
 row .wrapping { margin: 6px 0; }
 .tool-row > undershoot.left { background: linear-gradient(to right, alpha(@window_fg_color, 0.3), transparent 12px); }
 .tool-row > undershoot.right { background: linear-gradient(to left, alpha(@window_fg_color, 0.3), transparent 12px); }
+.comment-tools { padding: 10px; }
+.comment-tools button, .comment-card button { min-height: 22px; padding: 3px 10px; }
+.comment-list { padding: 2px 10px 10px; }
+.comment-card { padding: 10px; }
+.comment-card.current { box-shadow: 0 0 0 2px @warning_bg_color; }
+.comment-card menubutton button { min-width: 18px; padding: 0 2px; }
+.comment-quote, button.comment-quote { border-left: 3px solid @warning_bg_color; border-radius: 0; padding: 0 8px; font-weight: normal; }
+.comment-suggestion { background-color: alpha(@success_bg_color, 0.16); border-radius: 6px; padding: 4px 8px; }
+.comment-composer { padding: 10px; border-top: 1px solid @borders; }
+.comment-field { border: 1px solid @borders; border-radius: 6px; }
+.comment-field:focus-within { border-color: @accent_color; }
+.comment-field textview { padding: 6px; }
 .status-bar { padding: 5px 12px; min-height: 20px; font-size: 0.92em; }
 .status-bar .concern { color: @warning_color; font-weight: bold; }
 .offline-banner { background-color: alpha(@warning_bg_color, 0.22); padding: 8px 14px; }

@@ -14,12 +14,14 @@
 //! - [`hosting`]: people on other machines, at a service that is hosted as the guide says.
 //! - [`other_editors`]: documents that other editors keep in a form of their own.
 //! - [`start`]: windows that cannot be opened. [`resume`]: what the next window remembers.
+//! - [`comments`]: comments and suggestions.
 //! - [`snapshots`]: the document service saves edits that are made by RESP.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "tests fail by panicking")]
 
 mod browsers;
 mod budget;
+mod comments;
 mod composing;
 mod desktop;
 mod documents;

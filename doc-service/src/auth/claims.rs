@@ -118,7 +118,7 @@ impl Claims {
     pub fn read(raw_claims: &RawClaims, now_s: u64) -> Result<Claims, BadToken> {
         let role =
             text(raw_claims, "role", "role is not a text")?.ok_or(BadToken::Claim("there is no role"))?;
-        let role = role.parse().map_err(|_| BadToken::Claim("role is not read, write or admin"))?;
+        let role = role.parse().map_err(|_| BadToken::Claim("role is not read, comment, write or admin"))?;
         let name = person(text(raw_claims, "name", "name is not a text")?)?;
         let id = person(text(raw_claims, "sub", "sub is not a text")?)?;
         let expires = time(raw_claims, "exp", "exp is not a time")?;

@@ -31,7 +31,7 @@ pub struct TokenFlags {
     /// Only /metrics, for Prometheus
     #[arg(long, group = "scope", conflicts_with = "url")]
     metrics: bool,
-    /// One of read, write and admin
+    /// One of read, comment, write and admin
     #[arg(long, default_value = "read")]
     role: Role,
     /// The name that others see

@@ -405,7 +405,7 @@ pub fn role_in(claims: &Claims, meta: &Meta) -> Option<Role> {
         (Scope::Workspace(own), _) if *own != meta.workspace || scope::outermost(&meta.id) != meta.id => None,
         (Scope::Workspace(_), Some(sharing)) if claims.role != Role::Admin => sharing
             .role_of(claims.member())
-            .map(|role| if claims.role == Role::Read { Role::Read } else { role }),
+            .map(|role| if claims.role < Role::Write { role.min(claims.role) } else { role }),
         (Scope::Workspace(_), _) => Some(claims.role),
         (Scope::Document(_) | Scope::Documents(_) | Scope::Metrics, _) => None,
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `backup.json` | its version and time, the members, and each document with its links |
 //! | `documents/N/state.yjs` | a document, as one Yjs v1 update |
+//! | `documents/N/comments.json` | its threads, if it has some |
 //! | `documents/N/TITLE.md`, `.xlsx` | the same for people |
 //! | `objects/…` | the object store: versions and the trash |
 //! | `audit.json`, `secret` | the audit log for people; the secret of a data folder |
@@ -62,6 +63,9 @@ struct Archived {
     links: Vec<Link>,
     /// The name of its state in the archive.
     state: String,
+    /// The same for its threads of comments.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    comments: Option<String>,
 }
 
 /// What could not be done. The rest is done all the same.

@@ -20,6 +20,7 @@ use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
 use crate::catalog::{Found, Meta};
+use crate::comments::Comments;
 use crate::config::SECRET_FILE;
 use crate::fetch::Failure;
 use crate::history;
@@ -131,7 +132,10 @@ impl Restoring {
 
     /// Returns true unless another document has taken its id. That one gets the content, but keeps its own
     /// history.
-    async fn document(&mut self, Archived { meta, links, state }: &Archived) -> Result<bool, Failure> {
+    async fn document(
+        &mut self,
+        Archived { meta, links, state, comments }: &Archived,
+    ) -> Result<bool, Failure> {
         let (update, service, id) = (read(&mut self.zip, state)?, self.programs.service(), &meta.id);
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
@@ -180,6 +184,10 @@ impl Restoring {
             for link in links.iter().filter(|link| !was_deleted && !self.revoked.contains(&link.id)) {
                 service.client.call(links::set(&id.links_key(), link)).await?;
             }
+        }
+        if let Some(name) = comments {
+            let json = read(&mut self.zip, name)?;
+            Comments::of(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
         versions::mark(
             service,

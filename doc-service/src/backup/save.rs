@@ -18,6 +18,7 @@ use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
 use crate::auth::gate::now_s;
 use crate::catalog::CatalogError;
+use crate::comments::Comments;
 use crate::config::SECRET_FILE;
 use crate::fetch::Failure;
 use crate::history::erasing::REVOKED;
@@ -116,6 +117,9 @@ async fn document(
     let (state, links) =
         (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_s()).await?);
     let mut files = vec![(state.clone(), content.update.to_vec())];
+    let threads = Comments::of(&service.client, id).export().await?;
+    let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));
+    files.extend(comments.clone().zip(threads));
     if let Some(history) = &service.history {
         match history.timeline(&meta).await {
             Ok(timeline) => files.extend(
@@ -144,7 +148,7 @@ async fn document(
         Ok(Body::Json(_)) => {}
         Err(why) => println!("The document {id} has no readable copy: {why}"),
     }
-    Ok((Archived { meta, links, state }, files))
+    Ok((Archived { meta, links, state, comments }, files))
 }
 
 impl Archive {

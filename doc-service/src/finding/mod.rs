@@ -33,6 +33,7 @@ use crate::auth::Claims;
 use crate::auth::claims::Scope;
 use crate::auth::gate::role_in;
 use crate::catalog::{CatalogError, Meta, Search};
+use crate::comments;
 
 /// Longest wait of a search for the index.
 const INDEX_DEADLINE: Duration = Duration::from_secs(25);
@@ -91,11 +92,12 @@ impl Finder {
                 (catalog.ids(&wanted.workspace, wanted.offset, last).await?, wanted.offset)
             }
             View::All | View::Shared => (self.candidates(claims, wanted, &query).await?, 0),
-            View::Starred | View::Recent => {
-                let mut ids = if wanted.view == View::Starred {
-                    stars.clone()
-                } else {
-                    Mark::Opened.list(&self.client, claims).await?
+            View::Starred | View::Recent | View::Comments => {
+                let mut ids = match (wanted.view, claims.author().id) {
+                    (View::Starred, _) => stars.clone(),
+                    (View::Comments, Some(person)) => comments::waiting_for(&self.client, &person).await?,
+                    (View::Comments, None) => Vec::new(),
+                    _ => Mark::Opened.list(&self.client, claims).await?,
                 };
                 if !query.is_empty() {
                     let found: HashSet<_> =

@@ -155,7 +155,12 @@ impl Store {
         Ok(names)
     }
 
-    pub(super) async fn delete(&self, name: &str) -> Result<(), CatalogError> {
+    /// Removes an object, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// The store does not answer.
+    pub async fn delete(&self, name: &str) -> Result<(), CatalogError> {
         self.ask(async { found(self.objects.delete(&name.into()).await) }).await.map(drop)
     }
 

@@ -45,6 +45,8 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
   GET    /documents/ID/content                        by Accept, or ?as=text, markdown, html, csv, tsv, xlsx, json or yjs
   PUT    /documents/ID/content                        by Content-Type
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
+  GET    /documents/ID/comments                       its threads, with the places of their words or cells
+  POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/COMMENTS.md
   GET    /webhooks                                    addresses that hear of created, changed and deleted documents
   POST   /webhooks                                    a new one: {\"url\": \"https://…\"}
   DELETE /webhooks/WEBHOOK
@@ -62,7 +64,7 @@ Go back (a slash in ID is %2F here too; docs/VERSIONS.md):
   DELETE /trash/ID                                    for ever, with all its versions
 
 Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for WebSockets and events):
-  GET    /access?document=ID                          what you may do: read, write or admin
+  GET    /access?document=ID                          what you may do: read, comment, write or admin
   GET    /links/ID                                    the links to a document
   POST   /links/ID                                    a new one: {\"role\": \"read\", \"name\": \"Ben\", \"expires\": \"7d\"}
   PATCH  /links/ID?link=LINK                          {\"role\": \"write\"}

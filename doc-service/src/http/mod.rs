@@ -9,6 +9,7 @@
 //! - [`programs`]: `/documents/{ID}/values`, `rows`, `edits` and `content`. [`events`]:
 //!   `/documents/{ID}/events`.
 //! - `pictures`: `/documents/{ID}/pictures`. `excerpts`: ranges and charts for texts.
+//! - `comments`: `/documents/{ID}/comments`.
 //! - `versions`: `/documents/{ID}/versions`. [`trash`]: `/trash`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
 //! - [`files`]: `/files`: documents from spreadsheet files.
@@ -22,6 +23,7 @@
 
 pub mod access;
 pub mod caller;
+mod comments;
 pub mod documents;
 pub mod error;
 pub mod events;

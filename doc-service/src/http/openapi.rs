@@ -10,8 +10,8 @@ use utoipa::{Modify, OpenApi};
 
 use super::error::PROBLEM_TYPE;
 use super::{
-    NoQuery, access, documents, events, excerpts, files, health, keeping, links, members, pictures, programs,
-    roots, session, trash, versions, webhooks,
+    NoQuery, access, comments, documents, events, excerpts, files, health, keeping, links, members, pictures,
+    programs, roots, session, trash, versions, webhooks,
 };
 use crate::program::call::ProblemDetails;
 
@@ -26,6 +26,7 @@ use crate::program::call::ProblemDetails;
         programs::read_content, programs::write_content, events::follow, pictures::add, pictures::read,
         excerpts::cells, excerpts::charts, excerpts::chart,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
+        comments::list, comments::change,
         keeping::star, keeping::unstar, keeping::opened, keeping::copy,
         members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
         session::ways, session::sign_in, session::sign_out,

@@ -29,7 +29,7 @@ use super::excerpts::{self, ChartPath};
 use super::files::{Binary, NOT_KEPT};
 use super::pictures::{self, PicturePath};
 use super::versions::{self, VersionPath};
-use super::{Caller, HttpError, events};
+use super::{Caller, HttpError, comments, events};
 use crate::auth::Role;
 use crate::program::call::{Body, Format, Idempotency, Read, Rendering, Task, Write};
 use crate::program::shapes::{
@@ -51,6 +51,7 @@ enum Resource<'a> {
     Charts,
     /// With its id.
     Chart(&'a str),
+    Comments,
     Pictures,
     /// With its name.
     Picture(&'a str),
@@ -176,6 +177,7 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "rows" => Resource::Rows,
         "edits" => Resource::Edits,
         "content" => Resource::Content,
+        "comments" => Resource::Comments,
         "events" => Resource::Events,
         _ if let Some(range) = rest.strip_prefix("excerpts/") => Resource::Excerpt(range),
         "charts" => Resource::Charts,
@@ -206,7 +208,7 @@ impl Resource<'_> {
             | Resource::Revert => "POST",
             Resource::Events | Resource::Picture(_) | Resource::Version(_) | Resource::Changes(_) => "GET",
             Resource::Excerpt(_) | Resource::Charts | Resource::Chart(_) => "GET",
-            Resource::Versions => "GET, POST",
+            Resource::Versions | Resource::Comments => "GET, POST",
         }
     }
 }
@@ -248,6 +250,13 @@ async fn answer(
             | Resource::Charts
             | Resource::Chart(_)
     );
+    match resource {
+        Resource::Comments if parts.method.is_safe() => {
+            return comments::list(programs, &claims, &id, &parts).await;
+        }
+        Resource::Comments => return comments::change(programs, &claims, &id, &parts, body).await,
+        _ => {}
+    }
     let role = if parts.method.is_safe() && is_content { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
     let asked = excerpts::Asked { programs, claims: &claims, id: &id, parts: &parts };

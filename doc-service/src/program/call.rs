@@ -5,6 +5,7 @@ use bytes::Bytes;
 use rustidocs_document::people::Author;
 use rustidocs_document::rich::RichTextError;
 use rustidocs_editor::Refusal;
+use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
 use rustidocs_files::Losses;
 use rustidocs_sheet::{EditError, Locale};
 use serde::{Deserialize, Serialize};
@@ -66,6 +67,10 @@ pub enum Read {
     Chart(String, bool),
     /// The whole document, in the first of these formats that it has. Only CSV and TSV take a sheet.
     Content(Vec<Format>, Option<String>),
+    /// The anchor for a comment: of words in a text, or of the cell with an address.
+    Anchor(String),
+    /// The current place of each anchor.
+    Places(Vec<CommentAnchor>),
 }
 
 /// A write.
@@ -83,6 +88,8 @@ pub enum Write {
     Restore(Bytes),
     /// Applies the update that takes back somebody's edits.
     Revert(Bytes),
+    /// Replaces the words of an anchor by those of a suggestion.
+    Suggestion(Box<TextAnchor>, String),
 }
 
 /// The form of the cells in an answer.

@@ -15,12 +15,15 @@
 //!   who has changed what, and takes it back. `sheet_changes`: the same as tables. `seen`: the texts that
 //!   programs have read.
 //! - [`excerpts`]: ranges and charts that stand in texts.
+//! - [`comments`]: reads and changes threads. `anchors`: their work on the replica.
 //! - [`shapes`]: bodies of requests and answers.
 //! - [`feed`]: the events of a document, for programs that follow it.
 
+mod anchors;
 pub mod call;
 pub mod changes;
 mod commands;
+pub mod comments;
 pub mod excerpts;
 pub mod feed;
 mod loading;

@@ -17,7 +17,7 @@ use shared::rt::time::{Duration, Instant};
 use super::call::{Body, Format, Read, Write};
 use super::text::TextReplica;
 use super::workbook::WorkbookReplica;
-use super::{Problem, excerpts};
+use super::{Problem, anchors, excerpts};
 
 /// Time after which no further command of a request begins.
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
@@ -129,6 +129,18 @@ impl Replica {
             (Read::Chart(id, is_dark), Content::Workbook(workbook)) => {
                 return workbook.chart(user, &id, is_dark).map(|svg| Body::Json(svg.into()));
             }
+            (Read::Anchor(words), Content::Text(text)) => {
+                return Ok(Body::Json(json!(anchors::of_words(&text.document, &words)?)));
+            }
+            (Read::Anchor(address), Content::Workbook(it)) => {
+                return Ok(Body::Json(json!(anchors::of_cell(it.document.workbook(), &address)?)));
+            }
+            (Read::Places(all), Content::Text(text)) => {
+                return Ok(Body::Json(json!(anchors::in_text(&text.document, &all))));
+            }
+            (Read::Places(all), Content::Workbook(it)) => {
+                return Ok(Body::Json(json!(anchors::in_workbook(it.document.workbook(), &all))));
+            }
             (Read::Content(formats, sheet), _) => (formats, sheet),
             (_, Content::Text(_)) => return Err(no_cells()),
         };
@@ -184,6 +196,11 @@ impl Replica {
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", words));
             }
             (Write::Restore(state), _) => self.restore(&state, &mut made).map(|()| json!({}))?,
+            (Write::Suggestion(anchor, words), Content::Text(text)) => {
+                made.add(anchors::replace(&mut text.document, &anchor, words)?)?;
+                json!({})
+            }
+            (Write::Suggestion(..), _) => return Err(Problem::invalid("only texts take suggestions")),
             (Write::Commands(commands), Content::Text(text)) => text.run(commands, &mut made)?,
             (Write::Commands(commands), Content::Workbook(workbook)) => {
                 workbook.run(&mut user, commands, &mut made)?

@@ -15,6 +15,7 @@ use super::call::{Body, Read};
 use super::replica::Replica;
 use crate::auth::Claims;
 use crate::catalog::{CatalogError, Found, Meta};
+use crate::comments::Comments;
 use crate::history::History;
 use crate::history::timeline::Timeline;
 use crate::history::trash::meta_of;
@@ -128,7 +129,7 @@ pub async fn create(
     whole.create(&service.catalog, meta, position).await
 }
 
-/// Brings a document back from the trash, with its versions and without its links.
+/// Brings a document back from the trash, with its versions and comments, and without its links.
 ///
 /// # Errors
 ///
@@ -146,6 +147,7 @@ pub async fn undelete(service: &Service, claims: &Claims, trashed: &Trashed) -> 
         }
         created => created?,
     }
+    Comments::of(&service.client, &meta.id).take_from_trash(history, &meta).await?;
     // If this fails, the entry is not listed any more, and ends with its time.
     let _ = history.remove_from_trash(trashed).await;
     Ok(meta)

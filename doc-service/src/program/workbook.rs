@@ -272,7 +272,7 @@ impl WorkbookReplica {
 }
 
 /// Finds the cells of an address, of a defined name, or of a whole sheet.
-fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+pub(super) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
     if let Some(found) = excerpts::lasting(workbook, address) {
         return found;
     }

@@ -44,6 +44,9 @@ fn a_backup_under_load_is_equal_in_an_empty_service() {
     let [plan, busy, gone] = ["Plan", "Busy", "Gone"].map(|title| ana.writes(title, "one"));
     let (named, guest) = (ana.names(&plan, "First"), ana.links(&plan, json!({ "role": "read" })));
     ana.appends(&plan, " two");
+    let comments = format!("/documents/{plan}/comments");
+    ana.does(&format!("POST {comments}"), json!({ "do": "add", "find": "two", "text": "Why?" }));
+    let threads = ana.gets(&comments)["threads"].take();
     ana.does(&format!("DELETE /documents/{gone}"), NULL);
     root.does("POST /documents", json!({ "kind": "sheet", "id": "shop", "workspace": "other" }));
     root.does("PUT /documents/shop/values/A1", json!({ "values": [[3, "=A1*2"]] }));
@@ -81,6 +84,7 @@ fn a_backup_under_load_is_equal_in_an_empty_service() {
         assert_eq!(user.at(&new.service).gets(&path), user.gets(&path), "{path}");
     }
     let ana = ana.at(&new.service);
+    assert_eq!(ana.gets(&comments)["threads"], threads);
     ana.does(&format!("POST /trash/{gone}/restore"), NULL);
     assert_eq!([ana.reads(&busy), ana.reads(&gone)], [&kept, "one"]);
 }

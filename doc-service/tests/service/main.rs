@@ -26,6 +26,7 @@
 //! - `rights`: tokens, links, pages of other origins. `refusals`: everything that is refused, in one table.
 //! - `versions`: history and the trash. `backup`: archives, and damaged files.
 //! - `members`: invitations, sessions, owners, the audit log. `finding`: search, views and folders.
+//! - `comments`: threads, suggestions, and the role `comment`.
 //! - `roots`: data beside the text or the sheets of a document.
 //! - `neighbours`: strangers and guests do not take the places of others.
 //! - `health`: settings and faults of servers with which nothing is saved.
@@ -41,6 +42,7 @@ mod api;
 mod away;
 mod backup;
 mod browser;
+mod comments;
 mod control;
 mod crash;
 mod disk;

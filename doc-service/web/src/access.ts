@@ -23,7 +23,7 @@ export interface Access {
 const EVERYTHING: Access = { role: 'admin', name: null, expires: null, links: false }
 
 /** Roles, the weakest first. */
-const ROLES: Role[] = ['read', 'write', 'admin']
+const ROLES: Role[] = ['read', 'comment', 'write', 'admin']
 
 /** Documents whose new token was compared with the older ones. Once a page is enough. */
 const compared = new Set<string>()

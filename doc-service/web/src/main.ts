@@ -2,6 +2,7 @@
 //
 // - `list/`: the list. `document/`: what texts and sheets have in common.
 // - `text/`, `sheet/`: the documents themselves. Each is loaded when the first one is opened.
+// - `comments/`: threads and suggestions beside a document.
 // - `history/`: versions and the trash. `share/`, `team/`: access, members, and signing in.
 // - `session.ts`: who is at this page, and the state that a document reports.
 // - `api.ts`, `access.ts`, `tokens.ts`: requests to the service, and rights.

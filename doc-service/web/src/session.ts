@@ -1,11 +1,18 @@
 // The session: who is at this page, what they may do with the document, and what the page shows of its state.
 
 import type { Access } from './access'
+import { messages } from './messages'
 import { keepOwnName, ownName, type Person, person } from './person'
 import { SESSION, tokenFor } from './tokens'
 
 /** What a person may do. */
-export type Role = 'read' | 'write' | 'admin'
+export type Role = 'read' | 'comment' | 'write' | 'admin'
+
+/** Returns true if a role may change documents. */
+export const mayWrite = (role: Role): boolean => role === 'write' || role === 'admin'
+
+/** Returns the sentence that tells a person who may not write so. */
+export const onlyRead = (role: Role): string => (role === 'comment' ? messages.onlyComment : messages.onlyRead)
 
 /** The state of an open document. The page shows it in words: see `document/status.ts`. */
 export interface Status {
@@ -52,7 +59,7 @@ export function session(document: string, access: Access, report: Session['repor
   return {
     protocols: token === null || token === SESSION ? [] : ['rustidocs', `token.${token}`],
     role: access.role,
-    canWrite: access.role !== 'read',
+    canWrite: mayWrite(access.role),
     get name() {
       return self.name
     },

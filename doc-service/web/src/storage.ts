@@ -12,6 +12,9 @@ export const STORAGE_NAME = `rustidocs${ROOT}`
 export const HAS_EDITS = 'edits'
 export const HAS_SHEET_EDITS = 'sheet-edits'
 
+/** Has the last known comments of some documents, for a visit without a connection. */
+export const THREADS = 'threads'
+
 /** Returns what is kept under a name, or `null`. */
 export function recall(name: string, place: Place = 'localStorage'): string | null {
   try {
@@ -29,5 +32,15 @@ export function keep(name: string, value: string | null, place: Place = 'localSt
     return true
   } catch {
     return false
+  }
+}
+
+/** Returns the values of all names that begin like this. */
+export function recallAll(start: string): string[] {
+  try {
+    const names = Object.keys(localStorage).filter(name => name.startsWith(`${STORAGE_NAME}.${start}`))
+    return names.flatMap(name => localStorage.getItem(name) ?? [])
+  } catch {
+    return []
   }
 }

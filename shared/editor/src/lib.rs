@@ -27,11 +27,13 @@
 //! - `apply`: carries out a command. `tables`: sorts, filters, fills and moves.
 //! - [`values`]: rows of values, as programs write them. [`text`]: commands for texts.
 //! - [`bounds`]: the size of one command in a process that others share.
+//! - [`comments`]: threads on words and on cells, and suggestions.
 //! - [`draft`]: keeps the addresses in an unfinished formula right while others move cells.
 
 mod apply;
 pub mod bounds;
 pub mod command;
+pub mod comments;
 pub mod draft;
 pub mod outcome;
 pub mod reference;

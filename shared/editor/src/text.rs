@@ -132,7 +132,11 @@ impl TextPart {
 }
 
 /// Returns the position and the length of each place with a text.
-fn find(document: &TextDocument, wanted: &str, all: bool) -> Result<Vec<(usize, usize)>, Refusal> {
+///
+/// # Errors
+///
+/// The text is empty or not there, or it is there several times and `all` is false.
+pub fn find(document: &TextDocument, wanted: &str, all: bool) -> Result<Vec<(usize, usize)>, Refusal> {
     let (text, wanted) = (document.visible().to_string(), with_lf(wanted));
     if wanted.is_empty() {
         return Err(Refusal::NoPlace("the searched text is empty"));

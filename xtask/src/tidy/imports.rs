@@ -33,6 +33,7 @@ const SERVICE_FLOORS: Floors = &[
         "auth",
         "beat",
         "catalog",
+        "comments",
         "config",
         "fetch",
         "health",

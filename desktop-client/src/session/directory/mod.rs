@@ -103,6 +103,9 @@ pub enum DirectoryError {
     /// The server refused the request, or is not trusted.
     #[error("{0}")]
     Refused(String),
+    /// The server cannot do this now. The same request may succeed later.
+    #[error("{0}")]
+    Unavailable(String),
     /// The person has no right to this.
     #[error("{0}")]
     Barred(String),

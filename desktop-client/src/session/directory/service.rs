@@ -69,6 +69,9 @@ impl ServiceDirectory {
         }
         let value: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         match value["error"].as_str() {
+            words if matches!(status.as_u16(), 408 | 502..=504) => {
+                Err(words.map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(sentence(it))))
+            }
             Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(refused(&sentence(words))),
             _ => done((status, value)).map(|_| bytes),
         }

@@ -18,6 +18,7 @@ const JOURNAL: &str = "journal";
 /// Extension of a local copy. Its file name is the kind of the document, so that a text is never read as a
 /// sheet.
 const COPY: &str = "copy";
+const THREADS: &str = "threads.json";
 
 /// Longest readable part of a file name, bytes. File systems allow 255 in all.
 const NAME_BYTES_MAX: usize = 120;
@@ -146,8 +147,9 @@ impl Folder {
         for leftover in self.leftovers(document)? {
             leftover.remove()?;
         }
-        for kind in [Kind::Text, Kind::Sheet] {
-            match fs::remove_file(self.copy_path(document, kind)) {
+        let copies = [Kind::Text, Kind::Sheet].map(|kind| self.copy_path(document, kind));
+        for path in copies.into_iter().chain([self.threads_path(document)]) {
+            match fs::remove_file(path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
@@ -158,6 +160,7 @@ impl Folder {
     /// Removes the local copies of all documents. The journals stay: nobody else has their edits.
     pub(in crate::session) fn forget_copies(&self) {
         for document in fs::read_dir(&self.root).into_iter().flatten().flatten() {
+            let _ = fs::remove_file(document.path().join(THREADS));
             for kind in [Kind::Text, Kind::Sheet] {
                 // Most documents have only one of the two.
                 let _ = fs::remove_file(document.path().join(format!("{}.{COPY}", kind.as_str())));
@@ -168,6 +171,11 @@ impl Folder {
     /// The folder itself. Names with a dot are free there: no document gets one.
     pub(in crate::session) fn root(&self) -> &Path {
         &self.root
+    }
+
+    /// The file with the last known comments of a document.
+    pub fn threads_path(&self, document: &DocumentId) -> PathBuf {
+        self.of(document).join(THREADS)
     }
 
     fn copy_path(&self, document: &DocumentId, kind: Kind) -> PathBuf {

@@ -53,6 +53,11 @@ impl TextReplica {
         self.elsewhere.as_ref().unwrap_or(self.document.visible())
     }
 
+    /// The document, unless another program keeps it in a form of its own.
+    pub fn document(&self) -> Option<&TextDocument> {
+        self.elsewhere.is_none().then_some(&self.document)
+    }
+
     /// Returns true if another program keeps the document in a form of its own, such as rich text. Then the
     /// text is shown, but cannot be edited here.
     pub fn is_read_only(&self) -> bool {

@@ -507,7 +507,7 @@ async fn attempt(
         match made {
             Ok((_, found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
-            Err(DirectoryError::Unreachable) => {
+            Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => {
                 return Err(ConnectionError::Unreachable("the server does not answer".into()));
             }
             Err(DirectoryError::Refused(why)) => return Err(ConnectionError::Refused(why)),

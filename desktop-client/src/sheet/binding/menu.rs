@@ -62,6 +62,7 @@ impl Binding {
         add("hide-cols", |binding| binding.hide(Axis::Col, true));
         add("show-rows", |binding| binding.hide(Axis::Row, false));
         add("show-cols", |binding| binding.hide(Axis::Col, false));
+        add("comment", |binding| _ = binding.parts.grid.activate_action("win.comment", None));
         add("note", |binding| binding.open_note());
         add("delete-notes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() }));
         add("choices", |binding| binding.ask_choices());
@@ -103,6 +104,7 @@ fn model(part: Part) -> gio::Menu {
     }
     section(&lines);
     section(&[
+        (tr("Co_mment…"), "comment"),
         (tr("_Note…"), "note"),
         (tr("Dele_te Notes"), "delete-notes"),
         (tr("Drop-Down L_ist…"), "choices"),

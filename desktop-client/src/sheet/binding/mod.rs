@@ -18,6 +18,7 @@
 //! - [`tables`]: sorts, filters, fills, freezes and moves. [`charts`]: the charts over the grid.
 //! - [`values`]: waits for the values of formulas. [`outline`]: groups of rows and columns.
 //! - [`notes`]: notes on cells, and lists to choose from.
+//! - [`comments`]: marks the cells of threads.
 //! - [`find`]: search for cells by their shown text, and replacement.
 //! - [`others`]: the person's own selection for the others, and the selections of others.
 //! - [`summary`]: sums of the selection for the status bar. [`explained`]: errors of formulas in words.
@@ -33,6 +34,7 @@ use relm4::gtk;
 use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_editor::Operation;
+use rustidocs_editor::comments::CellAnchor;
 use rustidocs_sheet::{CellKey, Change, OwnFilters, Sheet, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
@@ -53,6 +55,7 @@ mod act;
 mod background;
 mod charts;
 mod commands;
+mod comments;
 mod copying;
 mod described;
 mod explained;
@@ -152,6 +155,8 @@ pub(super) struct Binding {
     offered: RefCell<Option<String>>,
     pointed: RefCell<Option<Pointed>>,
     peers: RefCell<Vec<Peer>>,
+    /// The cells of open threads, with the ids of these.
+    commented: RefCell<Vec<(String, CellAnchor)>>,
     copied: RefCell<Option<Copied>>,
     /// The person's own filters. The others see all rows.
     own_filters: RefCell<OwnFilters>,
@@ -193,6 +198,7 @@ impl Binding {
             offered: RefCell::default(),
             pointed: RefCell::default(),
             peers: RefCell::default(),
+            commented: RefCell::default(),
             copied: RefCell::default(),
             own_filters: RefCell::default(),
             finding: RefCell::default(),

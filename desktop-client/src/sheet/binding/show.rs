@@ -111,6 +111,7 @@ impl Binding {
         self.show_peers();
         self.show_cut();
         self.show_notes();
+        self.show_comments();
         self.show_charts();
         self.describe();
         self.show_tools();

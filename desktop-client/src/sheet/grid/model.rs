@@ -1,6 +1,6 @@
 //! The content of the grid, as plain data.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
 
 use relm4::gtk::gdk;
@@ -117,6 +117,8 @@ pub struct Model {
     pub tabbed: Option<(usize, Position)>,
     /// The notes of the sheet, as they are read.
     pub notes: BTreeMap<Position, Rc<str>>,
+    /// The cells with open threads of comments.
+    pub commented: BTreeSet<Position>,
     /// The cell under the pointer, if it has a note.
     pub hovered: Option<Position>,
     /// True if the active cell has a list to choose from.
@@ -145,6 +147,7 @@ impl Default for Model {
             referred: Vec::new(),
             tabbed: None,
             notes: BTreeMap::new(),
+            commented: BTreeSet::new(),
             hovered: None,
             choosable: false,
             cut: None,

@@ -4,7 +4,7 @@ import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, request, requestText, WAIT_MS } from '../api'
 import { save, saveFile } from '../files'
 import { messages } from '../messages'
-import type { Role } from '../session'
+import { mayWrite, type Role } from '../session'
 import { askForText, openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import type { MenuItem } from '../ui/menu'
@@ -45,7 +45,7 @@ export function copying({ id, title }: DocumentInfo): MenuItem {
 /** Entries of a menu that change a whole document, as far as the service allows this role to. */
 export function changes(role: Role, rename: () => void, remove: () => void): MenuItem[] {
   const items: MenuItem[] = []
-  if (role !== 'read') items.push({ label: messages.rename, icon: 'write', run: rename })
+  if (mayWrite(role)) items.push({ label: messages.rename, icon: 'write', run: rename })
   if (role === 'admin') items.push({ label: messages.delete, icon: 'trash', isDangerous: true, run: remove })
   return items
 }

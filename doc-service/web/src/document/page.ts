@@ -6,7 +6,7 @@ import { type DocumentInfo, isAway, type RequestError, request } from '../api'
 import { messages } from '../messages'
 import { forgetAfterRefusal, OpenCopy, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
-import { type Role, type Session, session } from '../session'
+import { mayWrite, type Role, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { signInOffer } from '../team/account'
@@ -95,7 +95,7 @@ export async function showDocument(id: string): Promise<void> {
     ),
   ])
   fill(header, back, h('h1', { class: 'title' }, title), people.button, share, menu)
-  fill(main, status.banner, root)
+  fill(main, status.banner, h('div', { class: 'beside' }, root))
   document.body.append(status.element)
   // The browser asks before it closes the tab.
   addEventListener('beforeunload', event => {
@@ -105,6 +105,11 @@ export async function showDocument(id: string): Promise<void> {
     keep(NEW, null, 'sessionStorage')
     keyboard.beginIn(title)
   }
+  // Without its script, the document works all the same.
+  void import('../comments/panel').then(
+    ({ Comments }) => share.before(new Comments(root, info, me, rights).button),
+    () => {},
+  )
   const kind = info.kind === 'sheet' ? await import('../sheet') : await import('../text')
   kind.open(root, info, me, copy)
 }
@@ -224,7 +229,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
 
 function showFailure(main: HTMLElement, id: string, error: RequestError, role: Role): void {
   const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, messages.tryAgain)
-  if (error.status !== 404 || role === 'read') {
+  if (error.status !== 404 || !mayWrite(role)) {
     return fill(
       main,
       h(

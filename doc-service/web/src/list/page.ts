@@ -3,6 +3,7 @@
 import { type Access, access } from '../access'
 import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, isAway, type Listed, type RequestError, request, WAIT_MS } from '../api'
+import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
@@ -10,7 +11,7 @@ import { openFile } from '../files'
 import { messages } from '../messages'
 import { copiedIds, forgetBarred, forgetCopy, keepCopy, LIST, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
-import type { Role } from '../session'
+import { mayWrite, type Role } from '../session'
 import { HAS_EDITS, HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { accountItems, signInOffer } from '../team/account'
 import { invitedTo, tokenFor, useToken } from '../tokens'
@@ -145,8 +146,8 @@ class List {
       if (this.making.hidden) this.showAccess(await access())
       this.recent = await this.listing('')
       this.trouble.hidden = true
-      this.making.hidden = this.role === 'read'
       this.available = []
+      this.making.hidden = !mayWrite(this.role)
       this.show()
       this.keepCopy(this.recent.documents)
       // A search that has failed is tried again, and a view is kept new.
@@ -303,7 +304,7 @@ class List {
       if (row === undefined) {
         // The menu offers what the list's token allows. A link to this document may allow less.
         if (token !== null) useToken(info.id, token, [])
-        row = new Row(info, () => this.role !== 'read', this.refresh)
+        row = new Row(info, () => mayWrite(this.role), this.refresh)
         this.known.set(info.id, row)
       }
       row.show(info, now, this.available.includes(info.id))
@@ -342,7 +343,7 @@ class List {
     const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.wanted)
     if (this.known.size > 0) return say(this.note, answer === undefined ? messages.searching : nothing)
     if (this.note.querySelector('h2') !== null) return
-    fill(this.note, icon('text'), h('h2', {}, messages.noDocuments), this.role !== 'read' && h('p', {}, messages.noDocumentsHint))
+    fill(this.note, icon('text'), h('h2', {}, messages.noDocuments), mayWrite(this.role) && h('p', {}, messages.noDocumentsHint))
   }
 
   private async showTrouble(error: RequestError): Promise<void> {
@@ -413,6 +414,7 @@ class List {
 
 /** Delivers edits of tabs that were closed too early. Most people have none, and load nothing for it. */
 async function deliverUnsaved(): Promise<void> {
+  void sendUnsent(() => {})
   if (recall(HAS_EDITS) === null) return
   const { deliverLeftovers } = await import('../text/leftovers')
   await deliverLeftovers()

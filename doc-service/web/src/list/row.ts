@@ -4,6 +4,7 @@ import { documentPath, pagePath } from '../address'
 import { type Listed, request } from '../api'
 import { askToDelete, changes, copying, downloads, rename } from '../document/actions'
 import { messages } from '../messages'
+import { mayWrite } from '../session'
 import { askForText, openDialog } from '../ui/dialog'
 import { h, say, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
@@ -94,7 +95,7 @@ export class Row {
     return [
       ...downloads(info),
       ...(this.mayCreate() ? [copying(info)] : []),
-      ...(info.role === 'read' ? [] : [{ label: messages.finding.move, icon: 'folder', run: () => this.askToMove() } as const]),
+      ...(!mayWrite(info.role) ? [] : [{ label: messages.finding.move, icon: 'folder', run: () => this.askToMove() } as const]),
       ...changes(info.role, askToRename, () =>
         askToDelete(info, () => {
           void changed()

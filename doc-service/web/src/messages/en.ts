@@ -1,5 +1,6 @@
 // English.
 
+import { en as comments } from './comments'
 import { en as figures } from './figures'
 import { en as formatting } from './formatting'
 import { grouped, listed } from './plain'
@@ -13,6 +14,7 @@ export type Unit = 'minute' | 'hour' | 'day' | 'week'
 export const en = {
   ...team,
   figures,
+  comments,
 
   // The list
   documents: 'Documents',
@@ -98,6 +100,7 @@ export const en = {
     rename: (name: string) => `The sheet name “${name}”`,
     lostBySignOut: 'This browser has changes that are not saved yet. They are lost if you sign out now.',
   },
+  onlyComment: 'You can comment on this document, but not change it.',
   onlyRead: 'You can read this document, but not change it.',
   ofAnotherProgram: 'Another program keeps this document in a form of its own. You see its text; edit it there.',
   otherRoots: {
@@ -128,7 +131,7 @@ export const en = {
   onlyAdminsShare: 'This address works for people who have access already. Only its owner can make links for others.',
   anybody: 'Anybody',
   whoHasLink: 'Whoever has the link',
-  roles: { read: 'can read', write: 'can write', admin: 'can write, share and delete' },
+  roles: { read: 'can read', comment: 'can comment', write: 'can write', admin: 'can write, share and delete' },
   linkEnds: 'The link ends',
   ends: { '1d': 'after a day', '7d': 'after a week', '30d': 'after 30 days', '': 'never' },
   until: (day: string) => `until ${day}`,

@@ -1,5 +1,6 @@
 // Spanish.
 
+import { es as comments } from './comments'
 import type { Messages } from './en'
 import { es as figures } from './figures'
 import { es as formatting } from './formatting'
@@ -19,6 +20,7 @@ const UNITS = {
 export const es: Messages = {
   ...team,
   figures,
+  comments,
 
   documents: 'Documentos',
   search: 'Buscar documentos',
@@ -102,6 +104,7 @@ export const es: Messages = {
     rename: name => `El nombre de hoja «${name}»`,
     lostBySignOut: 'Este navegador tiene cambios sin guardar. Se perderán si cierras la sesión ahora.',
   },
+  onlyComment: 'Puedes comentar este documento, pero no cambiarlo.',
   onlyRead: 'Puedes leer este documento, pero no cambiarlo.',
   ofAnotherProgram: 'Otro programa guarda este documento en un formato propio. Aquí ves su texto; edítalo allí.',
   otherRoots: {
@@ -130,7 +133,12 @@ export const es: Messages = {
   onlyAdminsShare: 'Esta dirección sirve a quienes ya tienen acceso. Solo un administrador puede crear enlaces para otros.',
   anybody: 'Cualquiera',
   whoHasLink: 'Quien tenga el enlace',
-  roles: { read: 'puede leer', write: 'puede escribir', admin: 'puede escribir, compartir y eliminar' },
+  roles: {
+    read: 'puede leer',
+    comment: 'puede comentar',
+    write: 'puede escribir',
+    admin: 'puede escribir, compartir y eliminar',
+  },
   linkEnds: 'El enlace caduca',
   ends: { '1d': 'en un día', '7d': 'en una semana', '30d': 'en 30 días', '': 'nunca' },
   until: day => `hasta el ${day}`,

@@ -4,7 +4,7 @@
 import { type Access, access, isRefusal } from '../access'
 import { documentPath, ROOT } from '../address'
 import { type DocumentInfo, RequestError, request } from '../api'
-import { STORAGE_NAME } from '../storage'
+import { keep, STORAGE_NAME, THREADS } from '../storage'
 import { tokenFor, tokensFor } from '../tokens'
 
 /** True in a secure context. Elsewhere the page cannot open without the service, so nothing is kept. */
@@ -79,11 +79,13 @@ export const copiedIds = async (): Promise<string[]> => (await withCopies(idsIn)
 
 /** Removes one copy. */
 export async function forgetCopy(id: string): Promise<void> {
+  if (id !== LIST) keep(THREADS, null)
   await withCopies(async cache => await cache.delete(addressOf(id)))
 }
 
 /** Removes all copies. */
 export async function forgetCopies(): Promise<void> {
+  keep(THREADS, null)
   await withCopies(async () => await caches.delete(CACHE))
 }
 

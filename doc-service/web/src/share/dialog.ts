@@ -47,7 +47,7 @@ class Links {
   private readonly role = h(
     'select',
     {},
-    ...(['write', 'read', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
+    ...(['write', 'comment', 'read', 'admin'] as const).map(role => h('option', { value: role }, messages.roles[role])),
   )
 
   private readonly expires = h(

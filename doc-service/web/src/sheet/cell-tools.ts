@@ -1,10 +1,12 @@
-// What belongs to single cells: notes, lists to choose from, and names.
+// What belongs to single cells: notes, comments, lists to choose from, and names.
 
+import { review } from '../comments/subject'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, openMenu } from '../ui/menu'
+import { CommentedCells } from './comments'
 import type { Grid } from './grid'
 import type { Model } from './model'
 import { isNewName, openNames } from './names-list'
@@ -29,6 +31,7 @@ interface Page {
 /** These tools, for one page. */
 export class CellTools {
   private readonly notes: Notes
+  private readonly comments: CommentedCells
   private readonly arrow = h(
     'button',
     {
@@ -49,10 +52,12 @@ export class CellTools {
 
   constructor(private readonly page: Page) {
     this.notes = new Notes(page.grid, () => page.model.selection.active)
+    this.comments = new CommentedCells(page.grid, page.model, page.find)
     page.grid.sheet.append(this.arrow)
   }
 
-  take({ view, cell_notes: notes }: Update): void {
+  take({ view, cell_notes: notes, layout_id: layout, sheets }: Update): void {
+    review.touch(layout !== undefined || sheets !== undefined)
     if (view !== undefined || notes !== undefined) this.notes.take(notes ?? [])
     this.draw()
   }
@@ -60,6 +65,7 @@ export class CellTools {
   /** Follows the grid. */
   draw(): void {
     this.notes.draw()
+    this.comments.draw()
     const {
       grid,
       canWrite,

@@ -7,7 +7,7 @@
 // - `grid.ts`: the visible cells. `cell.ts`: how one looks. `marks.ts`: the selections. `axis.ts`: positions.
 // - `editor.ts`: types into a cell. `help.ts`: functions for formulas. `find.ts`: finds cells.
 // - `references.ts`: colours in an open formula. `names-list.ts`: names of cells.
-// - `cell-tools.ts`: notes (`notes.ts`), lists to choose from, and names.
+// - `cell-tools.ts`: notes (`notes.ts`), comments (`comments.ts`), lists to choose from, and names.
 // - `keys.ts`, `pointer.ts`, `menu.ts`: keys, mouse and fingers.
 // - `copying.ts`: copies and prints, with `clipboard.ts` and `paper.ts`.
 // - `tools.ts`: the toolbar. `formatting.ts`: the look of cells. `rules.ts`: conditional formats.

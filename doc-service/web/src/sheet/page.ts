@@ -1,9 +1,10 @@
 // The page of a sheet: tools, formula bar, grid and tabs around one connection.
 
 import type { DocumentInfo } from '../api'
+import { review } from '../comments/subject'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
-import type { Session } from '../session'
+import { onlyRead, type Session } from '../session'
 import { h, isMac } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { letterOf, type } from '../ui/keys'
@@ -362,7 +363,7 @@ export class SheetPage {
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
     this.writing.hidden = this.tools.element.hidden = !canWrite
-    this.session.report({ notice: canWrite ? '' : messages.onlyRead })
+    this.session.report({ notice: canWrite ? '' : onlyRead(this.session.role) })
   }
 
   /** Shows the content of the active cell in the formula bar. What the cell shows never stands in for it. */
@@ -634,7 +635,8 @@ export class SheetPage {
           item.run()
         }),
     })
-    return grouped(items, [...this.tables.items(), ...this.charts.items()], this.cellTools.items()).map(onCells)
+    const comment = this.session.role === 'read' ? [] : [{ label: messages.comments.onCell, run: () => review.begin() }]
+    return grouped(items, [...this.tables.items(), ...this.charts.items()], [...comment, ...this.cellTools.items()]).map(onCells)
   }
 
   private openMenu(x: number, y: number): void {

@@ -3,6 +3,7 @@
 import type { Access } from '../access'
 import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
+import { discard, unsent } from '../comments/unsent'
 import { forgetEdits, hasEdits } from '../database'
 import { messages } from '../messages'
 import { forgetCopies } from '../offline/copies'
@@ -82,6 +83,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     })
     forgetTokens()
     await Promise.all([forgetCopies(), forgetEdits()])
+    unsent().forEach(discard)
     location.reload()
   }
   return [
@@ -90,7 +92,7 @@ export function accountItems({ member, name }: Access): MenuItem[] {
     {
       label: words.signOut,
       run: async () => {
-        const warning = (await hasEdits()) && h('p', { class: 'error' }, messages.kept.lostBySignOut)
+        const warning = (unsent().length > 0 || (await hasEdits())) && h('p', { class: 'error' }, messages.kept.lostBySignOut)
         openDialog(words.signOut, [h('p', {}, words.signOutHint), warning], { label: words.signOut, run })
       },
     },

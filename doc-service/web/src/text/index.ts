@@ -1,11 +1,13 @@
 // A text: the editor, the preview of Markdown, and the tools above them.
 
 import type { DocumentInfo } from '../api'
+import { review } from '../comments/subject'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
 import { everybody, once } from '../people'
-import type { Session } from '../session'
+import { onlyRead, type Session } from '../session'
 import { h } from '../ui/dom'
+import { offerForComments } from './comments'
 import { TextConnection } from './connection'
 import { summary } from './count'
 import { Editor } from './editor'
@@ -105,9 +107,11 @@ class TextPage {
       canWrite: session.canWrite,
     })
     this.panes = new Panes(root, this.editor, session.canWrite)
+    offerForComments(this.editor.view, connection.doc.getText(CONTENT), () => this.panes.showEditor())
+    if (session.role === 'comment') this.panes.showEditor()
     // What is typed after the end of the connection would reach nobody.
     connection.provider.on('closed', () => this.editor.setCanWrite(false))
-    session.report({ notice: session.canWrite ? '' : messages.onlyRead })
+    session.report({ notice: session.canWrite ? '' : onlyRead(session.role) })
     this.retitle()
     this.update()
   }
@@ -131,6 +135,7 @@ class TextPage {
   }
 
   close(): void {
+    review.subject = undefined
     this.panes.close()
     this.editor.figures.close()
     this.editor.view.destroy()

@@ -3,7 +3,7 @@
 
 import { access } from '../access'
 import { textEdits } from '../database'
-import { type Status, session } from '../session'
+import { mayWrite, type Status, session } from '../session'
 import { HAS_EDITS, keep } from '../storage'
 import { TextConnection } from './connection'
 
@@ -27,7 +27,7 @@ export async function deliverLeftovers(): Promise<void> {
 
 async function deliver(document: string): Promise<void> {
   const rights = await access(document)
-  if (rights.role === 'read') return
+  if (!mayWrite(rights.role)) return
   await new Promise<void>(resolve => {
     const end = setTimeout(() => finish(), DELIVER_MS_MAX)
     const report = (change: Partial<Status>): void => {

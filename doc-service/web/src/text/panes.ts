@@ -147,6 +147,11 @@ export class Panes {
     this.show(!canWrite ? 'read' : kept === 'read' && view.state.doc.length === 0 ? 'write' : kept, false)
   }
 
+  /** Shows the editor, where words can be selected for a comment. */
+  showEditor(): void {
+    if (this.mode === 'read') this.show('write', false)
+  }
+
   /** Shows the text of the preview anew, if it is visible. */
   update(): void {
     if (this.element.dataset.mode !== 'write') this.draw()

@@ -35,4 +35,6 @@ pub enum View {
     Starred,
     /// Those that other members have shared with them by name.
     Shared,
+    /// Those with an open thread of comments that waits for them.
+    Comments,
 }

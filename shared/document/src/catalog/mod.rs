@@ -29,6 +29,12 @@ const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// Attempts to create a document. One fails if another client writes meanwhile, or its slot moves.
 const CREATE_TRIES: usize = 8;
 
+/// Returns the keys of a document's comments: the hash of its threads, and the sorted set of the commands
+/// that were carried out.
+pub fn comment_keys(id: &DocumentId) -> [String; 2] {
+    ["comments", "comments:done"].map(|name| format!("{}:{name}", id.snapshot_key()))
+}
+
 /// The documents of a cluster. The caller checks the lengths of titles and names.
 #[derive(Debug, Clone)]
 pub struct Catalog {
@@ -230,6 +236,7 @@ impl Catalog {
         let delete = content
             .iter()
             .chain(&id.receipt_keys())
+            .chain(&comment_keys(id))
             .fold(Command::new("DEL"), |command, key| command.key(key));
         let meta = id.meta_key();
         let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());

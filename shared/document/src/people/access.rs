@@ -34,7 +34,9 @@ pub struct Access {
 pub enum Role {
     /// Read documents, and see who is there.
     Read,
-    /// Also edit, create and rename them.
+    /// Also comment on them, and suggest changes.
+    Comment,
+    /// Also edit, create and rename them, and accept or reject suggestions.
     Write,
     /// Also delete them, and make links.
     Admin,
@@ -42,7 +44,7 @@ pub enum Role {
 
 /// A text that is no role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a role is read, write or admin")]
+#[error("a role is read, comment, write or admin")]
 pub struct BadRole;
 
 impl Access {
@@ -68,6 +70,7 @@ impl FromStr for Role {
     fn from_str(text: &str) -> Result<Role, BadRole> {
         match text {
             "read" => Ok(Role::Read),
+            "comment" => Ok(Role::Comment),
             "write" => Ok(Role::Write),
             "admin" => Ok(Role::Admin),
             _ => Err(BadRole),
@@ -79,6 +82,7 @@ impl fmt::Display for Role {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Role::Read => "read",
+            Role::Comment => "comment",
             Role::Write => "write",
             Role::Admin => "admin",
         })

@@ -15,7 +15,7 @@ pub struct Member {
     /// The address by which the identity provider knows the person.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// `read` and `write` are for the documents that it has access to. `admin` may do everything.
+    /// `admin` may do everything. The other roles are for the documents that it has access to.
     pub role: Role,
     /// Its kind, and how far it is.
     pub state: MemberState,

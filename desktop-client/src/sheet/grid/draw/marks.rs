@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use relm4::gtk;
 use relm4::gtk::prelude::*;
-use relm4::gtk::{graphene, gsk, pango};
+use relm4::gtk::{gdk, graphene, gsk, pango};
 use rustidocs_sheet as sheet;
 
 use super::{Colors, Frame, HEADER_HEIGHT, fill, mixed, outline, rectangle, with_alpha};
@@ -14,6 +14,8 @@ use crate::sheet::selection::{Position, Selection};
 
 /// Side of the mark in the corner of a cell with a note, pixels.
 const CORNER: f64 = 7.0;
+/// Colour of the mark of a cell with comments.
+const COMMENTED: gdk::RGBA = gdk::RGBA::new(0.9, 0.65, 0.04, 1.0);
 /// Greatest width of the text of a note, and the space around it, pixels.
 const NOTE_WIDTH: i32 = 260;
 const NOTE_PADDING: f64 = 8.0;
@@ -29,7 +31,7 @@ impl Frame<'_> {
         }
     }
 
-    /// Marks the cells with notes, and draws the arrow of a list.
+    /// Marks the cells with notes or comments, and draws the arrow of a list.
     pub(super) fn notes(
         &self,
         snapshot: &gtk::Snapshot,
@@ -42,7 +44,9 @@ impl Frame<'_> {
         }
         let merges = self.merges(rows, cols);
         let start = |row: usize| Position { row, col: 0 };
-        for (at, _) in self.model.notes.range(start(rows.start)..start(rows.end.max(rows.start))) {
+        let seen = start(rows.start)..start(rows.end.max(rows.start));
+        let notes = self.model.notes.range(seen.clone()).map(|(at, _)| (at, true));
+        for (at, is_note) in notes.chain(self.model.commented.range(seen).map(|at| (at, false))) {
             let merged = merges.iter().find(|range| range.contains((at.row, at.col)));
             let (x, y, width, height) = self.pixels(merged.copied().unwrap_or(sheet::CellRange::cell(*at)));
             if width <= 0.0 || height <= 0.0 {
@@ -51,7 +55,18 @@ impl Frame<'_> {
             }
             for line in 0..CORNER as usize {
                 let line = line as f64;
-                fill(snapshot, &colors.error, x + width - 1.0 - CORNER + line, y + line, CORNER - line, 1.0);
+                if is_note {
+                    fill(
+                        snapshot,
+                        &colors.error,
+                        x + width - 1.0 - CORNER + line,
+                        y + line,
+                        CORNER - line,
+                        1.0,
+                    );
+                } else {
+                    fill(snapshot, &COMMENTED, x + 1.0, y + 1.0 + line, CORNER - line, 1.0);
+                }
             }
         }
     }

@@ -1,0 +1,388 @@
+//! The comments beside a page. The page takes part as a [`Subject`].
+//!
+//! # Layout
+//!
+//! - `list`: the threads, each a `card`. `composer`: the place where the person writes.
+
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+use adw::prelude::*;
+use gtk::glib;
+use relm4::{adw, gtk};
+use rustidocs_document::Kind;
+use rustidocs_document::people::Role;
+use rustidocs_document::people::member::{Member, MemberState};
+use rustidocs_editor::comments::{
+    COMMENT_CHARS_MAX, CommentAction, CommentAnchor, CommentPlace, Thread, ThreadList, ThreadState,
+};
+use shared::names::DocumentId;
+
+use super::named::named;
+use crate::i18n::{tr, trn};
+use crate::session::comments::CommentStore;
+use crate::session::status::{Connection, Status};
+
+mod card;
+mod composer;
+mod list;
+
+use card::Card;
+use composer::{Composer, Draft};
+use list::List;
+
+/// Time between two questions for the comments of others.
+const READ_EVERY_S: u32 = 3;
+
+/// Time without edits and moves after which the anchors are looked for. So typing never waits for that.
+const CALM: Duration = Duration::from_millis(400);
+
+/// Width of the panel, pixels.
+const WIDTH: i32 = 300;
+
+/// A text or a sheet, as comments need it.
+pub trait Subject {
+    /// Makes the anchor of the selected words, or of the active cell.
+    fn selected(&self) -> Option<CommentAnchor>;
+    /// Marks these threads and no others. Returns the place of each.
+    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentPlace>>;
+    /// Returns the id of a marked thread at the caret or the active cell.
+    fn at_caret(&self) -> Option<String>;
+    /// Goes to the place of a thread.
+    fn reveal(&self, thread: &Thread);
+    /// Takes the keyboard focus.
+    fn focus(&self);
+}
+
+/// Something that the person asks for in the panel.
+#[derive(Debug, Clone)]
+enum Intent {
+    /// Begins a comment, or a suggestion if true.
+    Begin(bool),
+    /// Goes to the place of the thread with this id.
+    Reveal(String),
+    Reply(String),
+    /// Sends what the composer has.
+    Submit,
+    Cancel,
+    Do(CommentAction),
+    /// Sends the refused command with this id again.
+    Retry(String),
+    Discard(String),
+    /// The list shows another part of the threads.
+    Redraw,
+}
+
+/// Takes the intents of widgets.
+type Act = Rc<dyn Fn(Intent)>;
+
+/// The panel, and its button for the header.
+pub struct Comments {
+    flap: adw::Flap,
+    button: gtk::ToggleButton,
+    count: gtk::Label,
+    list: List,
+    composer: Composer,
+    store: RefCell<Option<Rc<CommentStore>>>,
+    open: RefCell<Option<Open>>,
+    /// The name that the person chose.
+    name: RefCell<String>,
+    calm: RefCell<Option<glib::SourceId>>,
+    /// `Some` while requests are under way. True if another round must follow at once.
+    syncing: Cell<Option<bool>>,
+    notify: Box<dyn Fn(String)>,
+}
+
+struct Open {
+    id: DocumentId,
+    kind: Kind,
+    subject: Rc<dyn Subject>,
+    status: Status,
+    threads: Vec<Thread>,
+    revision: String,
+    /// The thread at the caret when it was last looked for.
+    at_caret: Option<String>,
+}
+
+impl Comments {
+    /// Puts the panel beside the pages. `notify` tells the person something.
+    pub fn new(pages: &impl IsA<gtk::Widget>, notify: impl Fn(String) + 'static) -> Rc<Comments> {
+        let comments = Rc::new_cyclic(|this: &Weak<Comments>| {
+            let this = this.clone();
+            // The widget that asks may be removed in the answer.
+            let act: Act = Rc::new(move |intent| {
+                let this = this.clone();
+                glib::idle_add_local_full(glib::Priority::HIGH, move || {
+                    this.upgrade().inspect(|this| this.act(intent.clone()));
+                    glib::ControlFlow::Break
+                });
+            });
+            let (list, composer) = (List::new(&act), Composer::new(&act));
+            let panel = gtk::Box::builder()
+                .orientation(gtk::Orientation::Vertical)
+                .width_request(WIDTH)
+                .hexpand(false)
+                .css_classes(["background"])
+                .build();
+            panel.append(list.widget());
+            panel.append(composer.widget());
+            let flap = adw::Flap::builder()
+                .content(pages)
+                .flap(&panel)
+                .separator(&gtk::Separator::new(gtk::Orientation::Vertical))
+                .flap_position(gtk::PackType::End)
+                .reveal_flap(false)
+                .locked(true)
+                .modal(false)
+                .swipe_to_open(false)
+                .build();
+            let (button, count): (gtk::ToggleButton, _) = (named(tr("Comments")), gtk::Label::new(None));
+            let face = gtk::Box::new(gtk::Orientation::Horizontal, 4);
+            face.set_halign(gtk::Align::Center);
+            face.append(&gtk::Image::from_icon_name("user-available-symbolic"));
+            face.append(&count);
+            button.set_child(Some(&face));
+            button.set_focus_on_click(false);
+            flap.bind_property("reveal-flap", &button, "active").bidirectional().sync_create().build();
+            let (store, open, name, calm, syncing) = Default::default();
+            let notify = Box::new(notify);
+            Comments { flap, button, count, list, composer, store, open, name, calm, syncing, notify }
+        });
+        let this = Rc::downgrade(&comments);
+        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.toggled()));
+        let this = Rc::downgrade(&comments);
+        glib::timeout_add_seconds_local(READ_EVERY_S, move || {
+            this.upgrade().inspect(|this| this.sync()).is_some().into()
+        });
+        comments
+    }
+
+    /// The pages with the panel.
+    pub fn widget(&self) -> &adw::Flap {
+        &self.flap
+    }
+
+    /// The button that shows the panel.
+    pub fn button(&self) -> &gtk::ToggleButton {
+        &self.button
+    }
+
+    /// Goes to a server, as the person with this name.
+    pub fn connect(&self, store: CommentStore, name: &str) {
+        self.store.replace(Some(Rc::new(store)));
+        self.name.replace(name.to_owned());
+    }
+
+    /// Shows the comments of a document.
+    pub fn open(self: &Rc<Self>, id: DocumentId, kind: Kind, subject: Rc<dyn Subject>) {
+        let threads = self.store().map(|store| store.kept(&id)).unwrap_or_default();
+        self.composer.show_for(&id);
+        let (status, revision, at_caret) = Default::default();
+        self.open.replace(Some(Open { id, kind, subject, status, threads, revision, at_caret }));
+        self.button.set_visible(true);
+        self.draw();
+    }
+
+    /// Lets go of the document.
+    pub fn close(&self) {
+        self.open.take();
+        self.button.set_visible(false);
+        self.flap.set_reveal_flap(false);
+    }
+
+    /// Takes the person's right, and the state of the connection.
+    pub fn set_status(self: &Rc<Self>, status: &Status) {
+        let old = self.open.borrow_mut().as_mut().map(|it| std::mem::replace(&mut it.status, status.clone()));
+        if old.is_some_and(|old| old.connection != status.connection || old.access != status.access) {
+            self.draw();
+            self.sync();
+        }
+    }
+
+    /// Notes that the document or the selection has changed.
+    pub fn touch(self: &Rc<Self>) {
+        let this = Rc::downgrade(self);
+        let timer = glib::timeout_add_local_once(CALM, move || {
+            if let Some(this) = this.upgrade() {
+                this.calm.take();
+                this.draw();
+            }
+        });
+        self.calm.replace(Some(timer)).into_iter().for_each(glib::SourceId::remove);
+    }
+
+    /// Begins a comment on the selection.
+    pub fn begin(self: &Rc<Self>) {
+        self.act(Intent::Begin(false));
+    }
+
+    /// Runs an action such as `text.undo` in the field in which the person writes. False if they do not.
+    pub fn takes(&self, action: &str) -> bool {
+        self.composer.focused().inspect(|field| _ = field.activate_action(action, None)).is_some()
+    }
+
+    fn store(&self) -> Option<Rc<CommentStore>> {
+        self.store.borrow().clone()
+    }
+
+    fn toggled(self: &Rc<Self>) {
+        self.draw();
+        let has_team = self.open.borrow().as_ref().is_some_and(|open| open.status.access.team);
+        let Some(store) = self.store().filter(|_| has_team && self.flap.reveals_flap()) else {
+            return self.composer.offer(Vec::new());
+        };
+        let this = Rc::clone(self);
+        relm4::spawn_local(async move {
+            // Without the list, a name can still be typed.
+            let members: Vec<Member> = store.api.field("/members", "members").await.unwrap_or_default();
+            let is_person = |it: &Member| matches!(it.state, MemberState::Active | MemberState::Invited);
+            this.composer.offer(members.into_iter().filter(is_person).map(|it| it.name).collect());
+        });
+    }
+
+    fn act(self: &Rc<Self>, intent: Intent) {
+        let open =
+            self.open.borrow().as_ref().map(|it| (it.id.clone(), it.subject.clone(), it.status.clone()));
+        let Some(((id, subject, status), store)) = open.zip(self.store()) else { return };
+        let send = |action| {
+            let name = status.access.name.clone().unwrap_or_else(|| self.name.borrow().clone());
+            let pushed = store.push(&id, &name, action).map_err(&self.notify);
+            self.sync();
+            pushed.is_ok()
+        };
+        let thread = |id: &str| self.threads().into_iter().find(|thread| thread.id == id);
+        let too_long = || {
+            (self.notify)(tr!(
+                "A comment and its words have at most {count} characters each.",
+                count = COMMENT_CHARS_MAX
+            ))
+        };
+        match intent {
+            Intent::Begin(_) if status.access.role < Role::Comment => {}
+            Intent::Begin(suggests) => match subject.selected() {
+                None => (self.notify)(tr("Select the words first.").to_owned()),
+                Some(anchor) if anchor.quote().chars().count() > COMMENT_CHARS_MAX => too_long(),
+                Some(anchor) => {
+                    self.flap.set_reveal_flap(true);
+                    self.list.show_open();
+                    self.composer.begin(id.clone(), Draft::New { anchor, suggests });
+                }
+            },
+            Intent::Reveal(wanted) => {
+                thread(&wanted).inspect(|thread| subject.reveal(thread));
+                self.list.set_active(Some(wanted));
+                if self.flap.is_folded() {
+                    self.flap.set_reveal_flap(false);
+                }
+            }
+            Intent::Reply(wanted) => {
+                thread(&wanted).into_iter().for_each(|it| self.composer.begin(id.clone(), Draft::Reply(it)));
+            }
+            Intent::Submit if self.composer.is_too_long() => too_long(),
+            Intent::Submit if !self.composer.action().is_some_and(send) => {}
+            Intent::Submit | Intent::Cancel => {
+                subject.focus();
+                self.composer.end();
+            }
+            Intent::Do(action) => _ = send(action),
+            Intent::Retry(command) => {
+                store.set_refusal(&command, None);
+                self.sync();
+            }
+            Intent::Discard(command) => store.discard(&command),
+            Intent::Redraw => {}
+        }
+        self.draw();
+    }
+
+    /// Returns the threads of the open document, with the comments that are not sent yet.
+    fn threads(&self) -> Vec<Thread> {
+        let (Some(open), Some(store)) = (&*self.open.borrow(), self.store()) else { return Vec::new() };
+        let mut threads = open.threads.clone();
+        let unsent = store.unsent(&open.id);
+        unsent.iter().filter(|it| it.refusal.is_none()).for_each(|it| it.show_in(&mut threads));
+        threads
+    }
+
+    fn draw(&self) {
+        let threads = self.threads();
+        let (Some(open), Some(store)) = (&mut *self.open.borrow_mut(), self.store()) else { return };
+        let marked: Vec<&Thread> = threads.iter().filter(|it| it.state == ThreadState::Open).collect();
+        let (count, mut places) = (marked.len(), open.subject.mark(&marked).into_iter());
+        let at_caret = open.subject.at_caret();
+        if std::mem::replace(&mut open.at_caret, at_caret.clone()) != at_caret {
+            self.list.set_active(at_caret);
+        }
+        self.count.set_label(&count.to_string());
+        self.count.set_visible(count > 0);
+        self.count.set_css_classes(if marked.iter().any(|it| it.for_me) { &["accent"] } else { &[] });
+        self.button.set_tooltip_text(Some(&trn!(
+            "{count} open comment",
+            "{count} open comments",
+            count,
+            count
+        )));
+        if !self.flap.reveals_flap() {
+            return;
+        }
+        let (role, unsent) = (open.status.access.role, store.unsent(&open.id));
+        let (refused, waiting): (Vec<_>, Vec<_>) = unsent.into_iter().partition(|it| it.refusal.is_some());
+        let card = |thread: Thread| {
+            let place = if thread.state == ThreadState::Open { places.next().flatten() } else { None };
+            let is_waiting = waiting.iter().any(|it| it.thread() == thread.id);
+            Card::new(thread, place, is_waiting, role)
+        };
+        self.list.offer(role >= Role::Comment, open.kind == Kind::Text);
+        self.list.show(threads.into_iter().map(card).collect(), refused);
+    }
+
+    /// Sends the commands that wait, and asks for the comments of others.
+    fn sync(self: &Rc<Self>) {
+        let Some(store) = self.store() else { return };
+        if self.syncing.replace(Some(true)).is_some() {
+            return;
+        }
+        let this = Rc::clone(self);
+        relm4::spawn_local(async move {
+            while this.syncing.replace(Some(false)) == Some(true) {
+                this.send(&store).await;
+                this.read(&store).await;
+            }
+            this.syncing.set(None);
+        });
+    }
+
+    async fn send(&self, store: &Rc<CommentStore>) {
+        while let Some((sent, outcome)) = store.send_next().await {
+            match outcome {
+                Ok(thread) => self.change(store, &sent.document, |open| {
+                    let at = open.threads.iter().position(|it| it.id == sent.thread());
+                    open.threads
+                        .splice(at.map_or(open.threads.len()..open.threads.len(), |at| at..at + 1), thread);
+                }),
+                Err(why) => {
+                    (self.notify)(tr!("A comment was not saved. {why}", why));
+                    self.draw();
+                }
+            }
+        }
+    }
+
+    async fn read(&self, store: &Rc<CommentStore>) {
+        let online = |open: &&Open| open.status.connection == Connection::Online;
+        let open = self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.revision.clone()));
+        let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };
+        // The status bar tells of a lost connection.
+        if let Ok(ThreadList { revision, threads: Some(threads) }) = store.read(&id, &name, &known).await {
+            self.change(store, id.as_str(), |open| (open.revision, open.threads) = (revision, threads));
+        }
+    }
+
+    /// Takes an answer, unless the person has gone to another document or server meanwhile.
+    fn change(&self, from: &Rc<CommentStore>, document: &str, change: impl FnOnce(&mut Open)) {
+        let is_here = self.store().is_some_and(|store| Rc::ptr_eq(&store, from));
+        self.open.borrow_mut().as_mut().filter(|open| is_here && open.id.as_str() == document).map(change);
+        self.draw();
+    }
+}

@@ -1,0 +1,56 @@
+// A guest reviews a text, and a writer decides.
+
+import assert from 'node:assert/strict'
+import { accessible, faults, person, serve, text, until } from './chromium.mjs'
+
+const [gil, ana] = await Promise.all([person('Gil'), person('Ana')])
+const press = (page, name) => page.getByRole('button', { name, exact: true }).click()
+let token, address
+
+await serve({
+  async open ({ id, guest, writer }) {
+    token = writer
+    await Promise.all([gil.goto(`/d/${id}#${guest}`), ana.goto(`/d/${id}#${writer}`)])
+    await gil.getByRole('main').getByText('You can comment on this document, but not change it.').waitFor()
+    await Promise.all([press(gil, 'Comments'), press(ana, 'Comments')])
+  },
+
+  async suggestOffline () {
+    await gil.locator('.cm-content').focus()
+    for (const key of ['Control+End', 'ArrowLeft', 'Control+Shift+ArrowLeft', 'Delete']) await gil.keyboard.press(key)
+    await press(gil, 'Suggest')
+    await gil.keyboard.type('Sunday')
+    await gil.keyboard.press('Control+Enter')
+    await gil.getByText('Not sent yet').waitFor()
+    assert.equal(await gil.getByRole('button', { name: 'Accept' }).count(), 0)
+    // The next page finds the suggestion in the browser.
+    address = gil.url()
+    await gil.goto('about:blank')
+  },
+
+  async accept () {
+    await gil.goto(address)
+    await ana.getByText('Gil (guest)').waitFor()
+    assert.equal(await ana.locator('.commented').textContent(), 'Monday')
+    await accessible(ana)
+    await press(ana, 'Accept')
+    await until('the guest sees it', async () => await text(gil) === 'We meet on Sunday.')
+    await press(ana, 'Resolved')
+    await ana.getByText('Accepted by Root').waitFor()
+  },
+
+  async commentOnCell () {
+    await ana.goto(`/d/shop#${token}`)
+    await ana.getByRole('gridcell').first().waitFor()
+    for (const key of ['ArrowDown', 'ArrowRight']) await ana.keyboard.press(key)
+    await until('the cell is selected', async () => await ana.locator('.sheet-bar input').first().inputValue() === 'B2')
+    await press(ana, 'Comments')
+    await press(ana, 'New comment')
+    await ana.getByRole('textbox', { name: 'Your comment' }).fill('Is this right?')
+    await press(ana, 'Send')
+    await ana.getByRole('button', { name: 'Go to Sheet1!B2' }).waitFor()
+    assert.equal(await ana.locator('.comment-mark').count(), 1)
+  },
+
+  faults: () => faults
+})

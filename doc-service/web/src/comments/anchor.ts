@@ -1,0 +1,53 @@
+// Finds the words of a thread again. The rule is that of `shared/editor/src/comments/anchor.rs`, which explains it.
+// `anchors.tsv` there tests both.
+
+import type { Quotation } from './thread'
+
+const CONTEXT_CHARS = 32
+
+/** A start and an end, in UTF-16 units. */
+export type Range = [number, number]
+
+/** Returns some words of a text with what stands around them. */
+export function quotation(text: string, [from, to]: Range): Quotation {
+  const quote = text.slice(from, to)
+  return {
+    quote,
+    before: [...text.slice(Math.max(0, from - 2 * CONTEXT_CHARS), from)].slice(-CONTEXT_CHARS).join(''),
+    after: [...text.slice(to, to + 2 * CONTEXT_CHARS)].slice(0, CONTEXT_CHARS).join(''),
+    unique: onlyPlace(text, quote) >= 0,
+  }
+}
+
+/** Returns the place of a quotation, unless its words are gone. `followed` is what the relative positions say. */
+export function locate(text: string, { quote, before, after, unique }: Quotation, followed?: Range): Range | undefined {
+  const from = (start: number): Range => [start, start + quote.length]
+  if (followed !== undefined) {
+    const [start, end] = followed
+    if (end - start < quote.length && !before.endsWith(quote) && !after.startsWith(quote)) {
+      const first = Math.max(0, end - quote.length)
+      const near = text.slice(first, start + quote.length).indexOf(quote)
+      if (near >= 0) return from(first + near)
+    }
+    if (start < end) return followed
+  }
+  if (!text.includes(quote)) return undefined
+  const sides: Array<[string, string]> = [
+    [before, after],
+    [before, ''],
+    ['', after],
+    ['', ''],
+  ]
+  for (const [tried, [left, right]] of sides.entries()) {
+    const wanted = left + quote + right
+    const at = tried === 0 || (unique && [...wanted].length >= CONTEXT_CHARS) ? onlyPlace(text, wanted) : -1
+    if (at >= 0) return from(at + left.length)
+  }
+  return undefined
+}
+
+/** Returns the position of some words if a text has them exactly once, and else -1. */
+function onlyPlace(text: string, words: string): number {
+  const first = text.indexOf(words)
+  return text.includes(words, first + 1) ? -1 : first
+}

@@ -1,0 +1,87 @@
+// Marks the words of threads. The marks move with the letters, so a key costs no search.
+
+import { StateEffect, StateField } from '@codemirror/state'
+import { Decoration, type DecorationSet, EditorView } from '@codemirror/view'
+import * as Y from 'yjs'
+import { locate, quotation, type Range } from '../comments/anchor'
+import { review } from '../comments/subject'
+import type { Thread } from '../comments/thread'
+
+const setMarks = StateEffect.define<DecorationSet>()
+
+const marks = StateField.define<DecorationSet>({
+  create: () => Decoration.none,
+  update: (set, { effects, changes }) => effects.find(effect => effect.is(setMarks))?.value ?? set.map(changes),
+  provide: field => EditorView.decorations.from(field),
+})
+
+/** Offers a text to the panel of comments. `show` makes the editor visible. */
+export function offerForComments(view: EditorView, text: Y.Text, show: () => void): void {
+  const listener = EditorView.updateListener.of(({ docChanged, selectionSet }) => {
+    if (docChanged || selectionSet) review.touch()
+  })
+  view.dispatch({ effects: StateEffect.appendConfig.of([marks, listener]) })
+
+  /** Returns the marks between two positions, by the ids of their threads. */
+  const marked = (from = 0, to = view.state.doc.length): Map<string, Range> => {
+    const found = new Map<string, Range>()
+    view.state.field(marks).between(from, to, (start, end, { spec }) => void found.set(spec.id, [start, end]))
+    return found
+  }
+  const position = (json: { item?: unknown }): number | undefined => {
+    // Without a character, Yjs would make the root type that a stranger has named.
+    const place = json.item
+      ? Y.createAbsolutePositionFromRelativePosition(Y.createRelativePositionFromJSON(json), text.doc!)
+      : null
+    return place?.type === text ? place.index : undefined
+  }
+  const find = ({ anchor: { text: anchor } }: Thread, whole: string): Range | undefined => {
+    if (anchor === undefined) return undefined
+    const [start, end] = [position(anchor.start), position(anchor.end)]
+    return locate(whole, anchor, start === undefined || end === undefined ? undefined : [start, Math.max(start, end)])
+  }
+  const isQuoted = ({ anchor }: Thread, [from, to]: Range): boolean =>
+    to - from === anchor.text?.quote.length && view.state.sliceDoc(from, to) === anchor.text.quote
+
+  review.subject = {
+    show,
+    selected() {
+      const { from, to } = view.state.selection.main
+      const relative = (at: number, side: number): object =>
+        Y.relativePositionToJSON(Y.createRelativePositionFromTypeIndex(text, at, side))
+      if (from === to) return undefined
+      return { text: { ...quotation(view.state.doc.toString(), [from, to]), start: relative(from, 0), end: relative(to, -1) } }
+    },
+    mark(threads) {
+      const [known, decorations] = [marked(), [] as Array<ReturnType<Decoration['range']>>]
+      let [whole, stands]: [string | undefined, boolean] = [undefined, true]
+      const places = threads.map(thread => {
+        const { id, suggestion } = thread
+        let range = known.get(id)
+        if (range === undefined || !isQuoted(thread, range)) {
+          whole ??= view.state.doc.toString()
+          range = find(thread, whole)
+        }
+        if (range === undefined) return undefined
+        stands &&= String(range) === String(known.get(id))
+        decorations.push(
+          Decoration.mark({ id, class: suggestion === undefined ? 'commented' : 'commented suggested' }).range(...range),
+        )
+        return { at: range[0], changed: !isQuoted(thread, range) }
+      })
+      if (!stands || decorations.length !== known.size) view.dispatch({ effects: setMarks.of(Decoration.set(decorations, true)) })
+      return places
+    },
+    atCaret() {
+      const { head } = view.state.selection.main
+      return [...marked(head, head)].sort(([, a], [, b]) => a[1] - a[0] - (b[1] - b[0]))[0]?.[0]
+    },
+    reveal(thread) {
+      const [head, anchor] = find(thread, view.state.doc.toString()) ?? []
+      if (head === undefined || anchor === undefined) return
+      show()
+      view.dispatch({ selection: { anchor, head }, effects: EditorView.scrollIntoView(head, { y: 'center' }) })
+    },
+  }
+  review.touch()
+}

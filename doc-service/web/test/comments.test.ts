@@ -1,0 +1,18 @@
+// The words of a thread are found again, by the cases that the service and the window pass too.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import cases from '../../../shared/editor/src/comments/anchors.tsv'
+import { locate, quotation, type Range } from '../src/comments/anchor'
+
+const plain = (written: string): string => written.replace(/[«»]/g, '')
+
+const marked = (written: string): Range | undefined =>
+  written.includes('«') ? [written.indexOf('«'), written.indexOf('»') - 1] : undefined
+
+test('a quotation finds its own words or none', () => {
+  for (const line of cases.trimEnd().split('\n').slice(1)) {
+    const [name, first = '', later = '', due = ''] = line.split('\t')
+    assert.deepEqual(locate(plain(later), quotation(plain(first), marked(first)!), marked(later)), marked(due), name)
+  }
+})
