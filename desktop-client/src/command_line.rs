@@ -46,7 +46,7 @@ pub struct Flags {
     /// Kind of DOCUMENT if it is new: text or sheet
     #[arg(long, default_value = "text")]
     kind: Kind,
-    /// Make a new sheet from a file in xlsx, ods, csv or tsv, and open it
+    /// Open a file as a new document: md, txt, html, docx, xlsx, ods, csv, tsv, or a zip or folder of notes
     // The menu of a desktop gives the flag without a file.
     #[arg(long, value_name = "FILE", num_args = 0..=1, conflicts_with = "document")]
     import: Option<PathBuf>,
@@ -77,7 +77,7 @@ pub struct Options {
     pub document: Option<(DocumentId, Kind)>,
     /// An invitation, which the window exchanges for a session.
     pub invitation: Option<PageAddress>,
-    /// A spreadsheet file that becomes a new document.
+    /// A file that becomes a new document.
     pub file: Option<PathBuf>,
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::{Condvar, Mutex};
 use rustidocs_calc::view::export::{to_json, workbook_to_csv};
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, rich, text};
 use rustidocs_files::export::Exported;
 use rustidocs_files::{self as file, FileError};
 use rustidocs_sheet::{Cell, Workbook};
@@ -88,7 +88,7 @@ impl From<ExportError> for CatalogError {
 
 /// The word names no format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a format is text, csv, tsv, xlsx, json or info")]
+#[error("a format is text, markdown, html, docx, csv, tsv, xlsx, json or info")]
 pub struct UnknownFormat;
 
 impl Format {
@@ -196,6 +196,18 @@ pub fn export(document: &Document, format: Format) -> Result<String, ExportError
         }
         None => Ok(json!({ "kind": "text", "text": letters(document)? }).to_string()),
     }
+}
+
+/// Decodes a text from its update, and returns its source. The rich text of another editor becomes Markdown.
+///
+/// # Errors
+///
+/// [`ExportError::Damaged`] if the update cannot be loaded.
+pub fn markdown(update: &[u8]) -> Result<String, ExportError> {
+    let document = Document::load(Kind::Text, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?;
+    let rich =
+        if document.others() > 0 { rich::read(&document).map_err(|_| ExportError::Damaged)? } else { None };
+    rich.map_or_else(|| letters(&document), |rich| Ok(rich.to_markdown()))
 }
 
 /// Exports the values of a workbook as CSV.

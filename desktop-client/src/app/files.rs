@@ -1,4 +1,5 @@
-//! Spreadsheet files: opens them as new documents, and saves sheets as files.
+//! Opens files as new documents, and saves sheets as files. [`text_files`](super::text_files) does the part
+//! for texts.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -6,21 +7,23 @@ use std::rc::Rc;
 use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
-use relm4::{adw, gtk};
+use relm4::{ComponentController, ComponentSender, adw, gtk};
 use rustidocs_files::text::{self, TextForm};
-use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process};
+use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process, prose};
 use rustidocs_sheet::Locale;
 use shared::rt::fs;
 
+use super::{App, AppMsg, OpenDocument, Page, text_files};
 use crate::convert::locale_name;
 use crate::i18n::{msgid, plural, tr};
+use crate::session::Api;
 use crate::session::room::driver::random_client;
 use crate::sheet::page::SheetContent;
 use crate::ui::named::named;
 
 /// Names of the files that can be opened.
-const TEXTS: [&str; 4] = ["csv", "tsv", "tab", "txt"];
-const OTHERS: [&str; 3] = ["xlsx", "xlsm", "ods"];
+const TEXTS: [&str; 3] = ["csv", "tsv", "tab"];
+const OTHERS: [&str; 10] = ["xlsx", "xlsm", "ods", "md", "markdown", "txt", "html", "htm", "docx", "zip"];
 
 /// Encodings to choose from. A guessed one is added.
 const ENCODINGS: [&str; 6] =
@@ -38,24 +41,65 @@ pub struct NewSheet {
     pub updates: Vec<Bytes>,
 }
 
-/// Reads a file on another thread. Without one, it asks for it. `done` gets the new document.
-pub(super) fn open(
+impl App {
+    pub(super) fn open_file(
+        &self,
+        path: Option<PathBuf>,
+        action: gtk::FileChooserAction,
+        window: &adw::ApplicationWindow,
+        sender: &ComponentSender<App>,
+    ) {
+        if let Some(session) = &self.session {
+            open(window, session.api(), path, action, sender.input_sender().clone());
+        }
+    }
+
+    /// Saves or prints the open document. Before it has arrived, that would give an empty one.
+    pub(super) fn export(&self, is_printed: bool, window: &adw::ApplicationWindow) {
+        let Some(OpenDocument { page, handle, ready: true, .. }) = &self.open else { return };
+        let title = self.title(&handle.document);
+        match page {
+            Page::Sheet(page) => save(window, title, page.model().content()),
+            Page::Text(page) if is_printed => {
+                text_files::print(window, handle.clone(), title, page.model().source())
+            }
+            Page::Text(page) => text_files::save(window, handle.clone(), title, page.model().source()),
+        }
+    }
+}
+
+/// Reads a file or a folder on another thread. Without a path, it asks for one by `action`. `app` hears of
+/// the new document.
+fn open(
     window: &adw::ApplicationWindow,
-    file: Option<PathBuf>,
-    done: impl Fn(NewSheet) + 'static,
+    api: Api,
+    path: Option<PathBuf>,
+    action: gtk::FileChooserAction,
+    app: relm4::Sender<AppMsg>,
 ) {
     let window = window.clone();
     relm4::spawn_local(async move {
-        match read(&window, file).await {
-            Ok(Some(sheet)) => done(sheet),
-            Ok(None) => {}
-            Err(words) => tell(&window, tr("The file was not opened"), &words),
+        let title =
+            if action == gtk::FileChooserAction::Open { tr("Open File") } else { tr("Open Folder of Notes") };
+        let path =
+            if path.is_some() { path } else { choose(&window, action, title, tr("_Open"), None).await };
+        let Some(path) = path else { return };
+        let opened =
+            if path.is_dir() || prose::is_text(&path.file_name().unwrap_or_default().to_string_lossy()) {
+                text_files::open(&window, &api, path, &app).await
+            } else {
+                read(&window, path)
+                    .await
+                    .map(|sheet| sheet.into_iter().for_each(|it| app.emit(AppMsg::FromFile(it))))
+            };
+        if let Err(words) = opened {
+            tell(&window, tr("The file was not opened"), &words);
         }
     });
 }
 
 /// Asks for a name, and saves a sheet document there.
-pub(super) fn save(window: &adw::ApplicationWindow, title: String, content: SheetContent) {
+fn save(window: &adw::ApplicationWindow, title: String, content: SheetContent) {
     let window = window.clone();
     relm4::spawn_local(async move {
         if let Err(words) = write(&window, &title, content).await {
@@ -65,14 +109,7 @@ pub(super) fn save(window: &adw::ApplicationWindow, title: String, content: Shee
 }
 
 /// Returns `None` if the person has changed their mind.
-async fn read(
-    window: &adw::ApplicationWindow,
-    mut file: Option<PathBuf>,
-) -> Result<Option<NewSheet>, String> {
-    if file.is_none() {
-        file = choose(window, gtk::FileChooserAction::Open, tr("Open File"), tr("_Open"), None).await;
-    }
-    let Some(path) = file else { return Ok(None) };
+async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<NewSheet>, String> {
     let name = path.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let ending = path.extension().map(|ending| ending.to_string_lossy().to_lowercase()).unwrap_or_default();
     let bytes = in_background(move || fs::read(&path)).await?.map_err(|error| error.to_string())?;
@@ -112,7 +149,7 @@ async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetConte
 }
 
 /// Lets the person choose a file.
-async fn choose(
+pub(super) async fn choose(
     window: &adw::ApplicationWindow,
     action: gtk::FileChooserAction,
     title: &str,
@@ -122,13 +159,14 @@ async fn choose(
     let chooser =
         gtk::FileChooserNative::new(Some(title), Some(window), action, Some(accept), Some(tr("_Cancel")));
     let filter = gtk::FileFilter::new();
-    filter.set_name(Some(tr("Spreadsheets")));
+    filter.set_name(Some(tr("Texts and spreadsheets")));
     for ending in OTHERS.iter().chain(&TEXTS) {
         filter.add_suffix(ending);
     }
     match name {
         Some(name) => chooser.set_current_name(name),
-        None => chooser.add_filter(&filter),
+        None if action == gtk::FileChooserAction::Open => chooser.add_filter(&filter),
+        None => {}
     }
     let answer = chooser.run_future().await;
     (answer == gtk::ResponseType::Accept).then(|| chooser.file()?.path()).flatten()
@@ -214,7 +252,12 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
 }
 
 /// Lists what is not kept, and asks if the person goes on.
-async fn accepts(window: &adw::ApplicationWindow, heading: &str, losses: &Losses, accept: &str) -> bool {
+pub(super) async fn accepts(
+    window: &adw::ApplicationWindow,
+    heading: &str,
+    losses: &Losses,
+    accept: &str,
+) -> bool {
     let dialog = question(window, heading, accept);
     dialog.set_body(&tr!("This is not kept:\n• {parts}", parts = losses.words_in(plural).join("\n• ")));
     is_accepted(&dialog).await
@@ -243,17 +286,19 @@ async fn is_accepted(dialog: &adw::MessageDialog) -> bool {
     answers.recv().await.unwrap_or(false)
 }
 
-fn tell(window: &adw::ApplicationWindow, heading: &str, words: &str) {
+pub(super) fn tell(window: &adw::ApplicationWindow, heading: &str, words: &str) {
     let dialog =
         adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(words).build();
     dialog.add_response("close", tr("_Close"));
     dialog.present();
 }
 
-async fn in_background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, String> {
+pub(super) async fn in_background<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, String> {
     gio::spawn_blocking(work).await.map_err(|_| tr("Something went wrong.").to_owned())
 }
 
-fn sentence(error: FileError) -> String {
+pub(super) fn sentence(error: FileError) -> String {
     crate::session::notice::sentence(&error.to_string())
 }

@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`window`]: the widgets.
-//! - [`actions`]: actions of menus and keys. [`files`]: spreadsheet files.
+//! - [`actions`]: actions of menus and keys. [`files`], [`text_files`]: opening, saving and printing.
 //! - [`asking`]: dialogs about documents and the team. [`account`]: the server, and signing in.
 //! - [`type_ahead`]: keys that wait for the page. [`resume`]: what the next start remembers.
 //! - [`comments`]: ties the panel of comments to the server and the page.
@@ -40,6 +40,7 @@ mod asking;
 mod comments;
 mod files;
 mod resume;
+mod text_files;
 mod type_ahead;
 mod window;
 
@@ -141,12 +142,16 @@ pub enum AppMsg {
     Open(DocumentId, Kind),
     /// Creates a document and opens it.
     Create(Kind),
-    /// Opens this spreadsheet file, or asks for one.
+    /// Opens this file, or asks for one.
     OpenFile(Option<PathBuf>),
+    /// Asks for a folder of notes, and opens it.
+    OpenFolder,
     /// Creates a document from a file, and opens it.
     FromFile(NewSheet),
-    /// Asks where to save the open sheet as a file.
+    /// Asks where to save the open document as a file.
     SaveFile,
+    /// Prints the open text.
+    Print,
     /// Opens a dialog.
     Ask(Ask),
     /// Does something with this document, or with the open one.
@@ -247,19 +252,14 @@ impl Component for App {
                 self.from_file = None;
                 self.create(kind, title.into(), root);
             }
-            AppMsg::OpenFile(file) => {
-                let sender = sender.input_sender().clone();
-                files::open(root, file, move |sheet| sender.emit(AppMsg::FromFile(sheet)));
-            }
+            AppMsg::OpenFile(file) => self.open_file(file, gtk::FileChooserAction::Open, root, &sender),
+            AppMsg::OpenFolder => self.open_file(None, gtk::FileChooserAction::SelectFolder, root, &sender),
             AppMsg::FromFile(NewSheet { title, updates }) => {
                 self.from_file = Some(updates);
                 self.create(Kind::Sheet, title, root);
             }
-            AppMsg::SaveFile => {
-                if let Some(OpenDocument { page: Page::Sheet(page), handle, .. }) = &self.open {
-                    files::save(root, self.title(&handle.document), page.model().content());
-                }
-            }
+            AppMsg::SaveFile => self.export(false, root),
+            AppMsg::Print => self.export(true, root),
             AppMsg::Ask(ask) => self.ask(ask, root, &sender),
             AppMsg::AskAbout(ask, id) => self.ask_about(ask, id, root, &sender),
             AppMsg::Request(request) => self.request(request),
@@ -355,7 +355,8 @@ impl App {
             return;
         };
         self.window.show_page(page.widget(), self.server.page(&id).is_some());
-        self.window.enable("save-file", kind == Kind::Sheet);
+        self.window.enable("save-file", true);
+        self.window.enable("print", kind == Kind::Text);
         self.window.select(Some(&id));
         self.note_opened(&id);
         self.open_comments(&handle, &page);

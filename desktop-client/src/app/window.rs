@@ -189,6 +189,7 @@ impl Window {
         self.enable("share", false);
         self.enable("comments", false);
         self.enable("save-file", false);
+        self.enable("print", false);
         self.enable("history", false);
         self.people.hide();
         self.comments.close();
@@ -219,7 +220,7 @@ impl Window {
         self.enable("members", role == Role::Admin);
         self.enable("audit", role == Role::Admin);
         self.enable("cluster", role == Role::Admin);
-        for action in ["new-text", "new-sheet", "open-file", "copy"] {
+        for action in ["new-text", "new-sheet", "open-file", "open-folder", "copy"] {
             self.enable(action, may_create);
         }
     }
@@ -323,6 +324,7 @@ fn sidebar_side(sidebar: &Sidebar) -> gtk::Box {
     menu.append(Some(tr("New _Text")), Some("win.new-text"));
     menu.append(Some(tr("New _Sheet")), Some("win.new-sheet"));
     menu.append(Some(tr("_Open File…")), Some("win.open-file"));
+    menu.append(Some(tr("Open _Folder of Notes…")), Some("win.open-folder"));
     let new = menu_button(tr("New document"));
     new.set_icon_name("list-add-symbolic");
     new.set_menu_model(Some(&menu));
@@ -348,6 +350,7 @@ fn main_menu() -> gtk::MenuButton {
     document.append(Some(tr("_Share…")), Some("win.share"));
     document.append(Some(tr("Version _History")), Some("win.history"));
     document.append(Some(tr("Save as _File…")), Some("win.save-file"));
+    document.append(Some(tr("_Print…")), Some("win.print"));
     document.append(Some(tr("_Rename…")), Some("win.rename-open"));
     document.append(Some(tr("_Delete…")), Some("win.delete-open"));
     let team = gio::Menu::new();

@@ -11,6 +11,7 @@
 //! - [`choices`]: source view and zoom, which are remembered.
 //! - [`find`]: search and replace. [`spelling`]: the spell check.
 //! - [`comments`]: marks the words of threads.
+//! - [`clipboard`]: pastes and copies HTML. [`paper`]: prints.
 //! - [`statistics`]: counts for the status bar.
 
 use std::cell::Cell;
@@ -34,6 +35,7 @@ use crate::ui::named::named;
 
 mod carets;
 pub(crate) mod choices;
+mod clipboard;
 mod comments;
 mod drawing;
 mod editing;
@@ -42,6 +44,7 @@ mod find;
 mod input;
 mod ornaments;
 mod outline;
+pub(crate) mod paper;
 mod pictures;
 mod preview;
 mod ranges;
@@ -176,6 +179,7 @@ impl Component for TextPage {
             counting: Rc::default(),
             told_undo: Cell::new((false, false)),
         };
+        clipboard::bind(&model.view, &model.input, &model.tools, &model.handle, sender.output_sender());
         model.count_soon(&sender);
         root.append(model.banner.widget());
         root.append(model.tools.widget());
@@ -270,6 +274,11 @@ impl TextPage {
         };
         self.buffer.place_cursor(&self.buffer.iter_at_offset(head));
         self.view.scroll_to_mark(&self.buffer.get_insert(), 0.0, true, 0.0, 0.4);
+    }
+
+    /// Returns the whole text.
+    pub fn source(&self) -> String {
+        self.input.text().to_string()
     }
 
     fn tell_editable(&self) {

@@ -174,6 +174,10 @@ impl Tools {
         self.show();
     }
 
+    pub(super) fn is_markdown(&self) -> bool {
+        self.is_markdown.get()
+    }
+
     fn show(&self) {
         self.root.set_visible(self.is_markdown.get());
         self.preview.set_mode(match (self.is_markdown.get(), self.source.is_active()) {

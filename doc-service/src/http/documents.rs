@@ -3,28 +3,30 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use bytes::Bytes;
 use futures_util::stream;
 use rustidocs_document::catalog::{Listed, View};
 use rustidocs_document::people::member::Action;
+use rustidocs_files::prose;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::files::Binary;
-use super::{Caller, HttpError, NoQuery, files};
+use super::{Caller, HttpError, NoQuery, files, text_files};
 use crate::auth::Role;
 use crate::auth::gate::Visible;
 use crate::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
 use crate::export::{self, Format};
 use crate::finding::Wanted;
+use crate::program::Programs;
 use crate::service::Service;
 
 /// The document in an address.
@@ -76,11 +78,15 @@ pub struct List {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct Read {
-    /// `text`, `csv`, `tsv`, `xlsx`, `json` (the default), or `info` for the metadata.
-    #[param(pattern = "^(text|csv|tsv|xlsx|json|info)$")]
+    /// `text`, `markdown`, `html`, `docx`, `csv`, `tsv`, `xlsx`, `json` (the default), or `info` for the
+    /// metadata.
+    #[param(pattern = "^(text|markdown|html|docx|csv|tsv|xlsx|json|info)$")]
     format: Option<String>,
     /// Name of the only sheet that is wanted.
     sheet: Option<String>,
+    /// The way in which the ranges in a text show numbers and dates. An unknown one stands for the default.
+    #[param(example = "de_DE")]
+    locale: Option<String>,
 }
 
 impl Read {
@@ -160,7 +166,8 @@ pub async fn list(
 }
 
 /// Returns the current document as `text`, `csv` (the values of a sheet) or `json` (everything), as a file
-/// for other programs (`xlsx`, `tsv`, or `csv` with the name of one sheet), or only its metadata (`info`).
+/// for other programs (`markdown`, `html`, `docx`; `xlsx`, `tsv`, or `csv` with the name of one sheet), or
+/// only its metadata (`info`).
 ///
 /// # Errors
 ///
@@ -168,15 +175,18 @@ pub async fn list(
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
     params(DocumentPath, Read), responses((status = 200, description = "The document.", content(
         (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
-        (String = "text/tab-separated-values"),
+        (String = "text/tab-separated-values"), (String = "text/markdown"), (String = "text/html"),
+        (Binary = "application/zip"),
+        (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub async fn read(
     State(service): State<Arc<Service>>,
+    Extension(programs): Extension<Arc<Programs>>,
     Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
+    let (id, Read { format, sheet, locale }) = (document_id(id)?, query?.0.checked()?);
     service.auth.allow(&claims, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
         return Ok(Json(service.info(&id).await?).into_response());
@@ -184,6 +194,9 @@ pub async fn read(
     let name = format.as_deref().unwrap_or("json");
     let response = match files::wanted(Some(name), sheet.as_deref()) {
         Some(file) => files::download(&service, &claims, &id, file, sheet).await?,
+        None if let Some(file) = prose::Format::named(name) => {
+            text_files::download(&programs, &claims, &id, file, locale.as_deref()).await?
+        }
         None => {
             let format: Format = name.parse().map_err(HttpError::bad_request)?;
             ([(CONTENT_TYPE, format.content_type())], service.read(&claims, &id, format).await?)
@@ -205,7 +218,7 @@ pub async fn exists(
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<Read>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (id, Read { format, sheet }) = (document_id(id)?, query?.0.checked()?);
+    let (id, Read { format, sheet, .. }) = (document_id(id)?, query?.0.checked()?);
     service.auth.allow(&claims, &id, Role::Read).await?;
     if format.as_deref() == Some("info") {
         return Ok(Json(service.info(&id).await?).into_response());
@@ -214,6 +227,10 @@ pub async fn exists(
     let content_type = match files::wanted(format.as_deref(), sheet.as_deref()) {
         Some(file) => {
             export::check_file(kind, file).map_err(CatalogError::from)?;
+            file.content_type()
+        }
+        None if let Some(file) = format.as_deref().and_then(prose::Format::named) => {
+            text_files::check_kind(kind)?;
             file.content_type()
         }
         None => {

@@ -1,4 +1,4 @@
-//! `/files`: makes a document from a spreadsheet file. Documents as such files are in [`super::documents`].
+//! `/files`: makes documents from a file. Documents as such files are in [`super::documents`].
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use rustidocs_document::Kind;
 use rustidocs_document::update::entries;
 use rustidocs_files::export::Exported;
 use rustidocs_files::text::{self, Preview, TextForm};
-use rustidocs_files::{Format, Imported, Losses, Options, process};
+use rustidocs_files::{Format, Imported, Losses, Options, process, prose};
 use rustidocs_sheet::Locale;
 use rustidocs_sheet::genesis::genesis;
 use serde::{Deserialize, Serialize};
@@ -28,8 +28,8 @@ use shared::rt::time::{Duration, timeout};
 use utoipa::{IntoParams, ToSchema};
 
 use super::query::Switch;
-use super::{Caller, HttpError};
-use crate::auth::Claims;
+use super::{Caller, HttpError, text_files};
+use crate::auth::{Claims, Place};
 use crate::catalog::{Catalog, CatalogError, Meta, NewDocument};
 use crate::export;
 use crate::program::Problem;
@@ -59,6 +59,22 @@ struct ImportedDocument {
     meta: Meta,
     /// The parts of the file that it does not keep.
     not_kept: Losses,
+    /// The other documents, if the file has several notes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    others: Vec<Meta>,
+}
+
+/// The answer if no document is made.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(untagged)]
+enum NotImported {
+    /// The first rows of a sheet, after `preview`.
+    Rows(Preview),
+    /// After `lossless`.
+    Losing {
+        /// The parts of the file that a text would not keep.
+        not_kept: Losses,
+    },
 }
 
 /// Query of `POST /files`.
@@ -66,6 +82,13 @@ struct ImportedDocument {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct Import {
+    /// The name of the file, such as `plan.docx`. Without it, and with the ending of a spreadsheet, the file
+    /// becomes a sheet. Otherwise it becomes a text, or a text for each note in a zip file.
+    name: Option<String>,
+    /// On to make no text if something would be lost.
+    #[serde(default)]
+    #[param(value_type = Option<bool>)]
+    lossless: Switch,
     title: Option<String>,
     id: Option<String>,
     workspace: Option<String>,
@@ -104,7 +127,7 @@ impl Import {
 #[utoipa::path(post, path = "/files", tag = "documents", operation_id = "import_file", params(Import),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 201, description = "It is saved.", body = ImportedDocument),
-        (status = 200, description = "The first rows, after `preview`.", body = Preview)))]
+        (status = 200, description = "Nothing is made, after `preview` or `lossless`.", body = NotImported)))]
 pub async fn import(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -117,18 +140,33 @@ pub async fn import(
     let locale = locale(Some(&import.locale).filter(|name| !name.is_empty()).map(String::as_str))?;
     let may_create = || service.auth.may_create(&claims, import.id.as_deref(), import.workspace.clone());
     may_create().await?;
-    let place = timeout(PLACE_DEADLINE, service.files.take(claims.holder())).await;
-    let _place = place.map_err(|_| CatalogError::Busy)?;
-    let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
-        .await
-        .map_err(|_| HttpError::too_slow("the file did not arrive in time"))?
-        .map_err(|_| HttpError::too_large(format!("a file has at most {FILE_BYTES_MAX} bytes")))?;
+    let (_place, file) = receive(&service, &claims, request).await?;
     // The right may have ended while the file came.
     let workspace = may_create().await?;
+    if let Some(name) = import.name.take().filter(|name| prose::is_text(name)) {
+        if import.preview == Switch::On {
+            return Err(HttpError::bad_request("only a sheet has a preview"));
+        }
+        let read = text_files::read(&service, &claims, move || process::read_texts(&file, &name)).await?;
+        let not_kept = read.losses.clone();
+        if import.lossless == Switch::On && !not_kept.is_empty() {
+            return Ok((StatusCode::OK, Json(json!(NotImported::Losing { not_kept }))));
+        }
+        let wanted = NewDocument { id: import.id, title: import.title, workspace, ..NewDocument::default() };
+        let mut made = text_files::create(&service, &claims, wanted, read).await?.into_iter();
+        let meta = made.next().ok_or_else(|| HttpError::bad_request("the file has no text"))?;
+        return Ok((
+            StatusCode::CREATED,
+            Json(json!(ImportedDocument { meta, not_kept, others: made.collect() })),
+        ));
+    }
+    if import.lossless == Switch::On {
+        return Err(HttpError::bad_request("only a text takes `lossless`"));
+    }
     let form = import.form(&file, &locale)?;
     if import.preview == Switch::On {
         let preview = text::preview(&file, Some(&form), &locale).map_err(HttpError::bad_request)?;
-        return Ok((StatusCode::OK, Json(json!(preview))));
+        return Ok((StatusCode::OK, Json(json!(NotImported::Rows(preview)))));
     }
     let turn = service.turn(&claims).await?;
     let options = Options { locale: import.locale, text: Some(form) };
@@ -155,7 +193,23 @@ pub async fn import(
     let made =
         task::spawn(async move { sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta) });
     let meta = made.await.map_err(HttpError::unavailable)??;
-    Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses }))))
+    Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses, others: Vec::new() }))))
+}
+
+/// Waits for a place, and then for the file in a request. Files that come at the same time could take all
+/// memory.
+pub(super) async fn receive(
+    service: &Service,
+    claims: &Claims,
+    request: Request,
+) -> Result<(Place, Bytes), HttpError> {
+    let place = timeout(PLACE_DEADLINE, service.files.take(claims.holder())).await;
+    let place = place.map_err(|_| CatalogError::Busy)?;
+    let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
+        .await
+        .map_err(|_| HttpError::too_slow("the file did not arrive in time"))?
+        .map_err(|_| HttpError::too_large(format!("a file has at most {FILE_BYTES_MAX} bytes")))?;
+    Ok((place, file))
 }
 
 /// Returns the format of a file that a request for a document names, if it is one. A csv file of all sheets
@@ -183,11 +237,15 @@ pub(super) async fn download(
         export::file(document.kind, &document.update, format, sheet.as_deref())
     };
     let Exported { bytes, losses } = service.export(id, file).await?;
-    let mut response = ([(CONTENT_TYPE, format.content_type())], bytes).into_response();
+    Ok(tell_losses(([(CONTENT_TYPE, format.content_type())], bytes).into_response(), &losses))
+}
+
+/// Adds the header [`NOT_KEPT`], if something is lost.
+pub(super) fn tell_losses(mut response: Response, losses: &Losses) -> Response {
     if !losses.is_empty()
         && let Ok(losses) = json!(losses).to_string().parse()
     {
         response.headers_mut().insert(NOT_KEPT, losses);
     }
-    Ok(response)
+    response
 }

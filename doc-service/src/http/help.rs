@@ -30,6 +30,9 @@ Look after documents:
   GET    /documents/ID?format=xlsx                    a sheet as a file; tsv, csv: one sheet, &sheet=NAME
   POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body;
                                                       &id= &workspace= &locale= &encoding= &separator= &decimal= &preview=1
+  GET    /documents/ID?format=docx                    a text as a file; html; markdown (a zip if it has pictures)
+  POST   /files?name=plan.docx                        a new text from md, txt, html or docx; texts from a zip; &lossless=1
+  POST   /pastes/ID                                   the HTML in the body as Markdown for this text
   PATCH  /documents/ID                                {\"title\": \"…\", \"folder\": \"Projects/2026\"}
   DELETE /documents/ID
   POST   /copies/ID                                   {\"title\": \"…\"}

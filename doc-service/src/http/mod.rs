@@ -12,7 +12,7 @@
 //! - `comments`: `/documents/{ID}/comments`.
 //! - `versions`: `/documents/{ID}/versions`. [`trash`]: `/trash`.
 //! - [`webhooks`]: `/webhooks`. [`openapi`]: `/openapi.json`.
-//! - [`files`]: `/files`: documents from spreadsheet files.
+//! - [`files`]: `/files`: documents from files. `text_files`: the same for texts, and `/pastes/{ID}`.
 //! - [`roots`]: `/roots/{ID}`: data beside the text or the sheets of a document.
 //! - [`help`]: `/help`: all addresses of the service.
 //! - [`health`]: `/healthz`, `/metrics` and `/cluster`.
@@ -43,6 +43,7 @@ pub mod query;
 pub mod roots;
 pub mod session;
 pub mod sheets;
+mod text_files;
 pub mod trash;
 mod versions;
 pub mod webhooks;
@@ -68,7 +69,7 @@ use crate::sheet::OpenSheets;
 /// apply to WebSockets, as they are answered at once.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 
-/// The same for a spreadsheet file that becomes a document. Each of its steps has a limit of its own. With a
+/// The same for a file that becomes a document. Each of its steps has a limit of its own. With a
 /// shorter limit, a person would read that nothing was done, and find the document later.
 const FILE_DEADLINE: Duration = Duration::from_secs(120);
 
@@ -86,8 +87,9 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .route("/help", get(help::text))
         .route("/documents", get(documents::list).post(documents::create))
         // The name of a document may contain slashes, as in `project/42/page`.
-        .route("/documents/{*id}", one)
+        .route("/documents/{*id}", one.layer(Extension(programs.clone())))
         .route("/files", post(files::import).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
+        .route("/pastes/{*id}", post(text_files::paste).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
         .route("/roots/{*id}", get(roots::list).delete(roots::remove))
         .route("/access", get(access::access))
         .route("/links/{*id}", get(links::list).post(links::make).patch(links::change).delete(links::revoke))

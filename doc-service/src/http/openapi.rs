@@ -31,7 +31,7 @@ use crate::program::call::ProblemDetails;
         members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
         session::ways, session::sign_in, session::sign_out,
         trash::list, trash::restore, trash::purge,
-        files::import, roots::list, roots::remove,
+        files::import, super::text_files::paste, roots::list, roots::remove,
         access::access, links::list, links::make, links::change, links::revoke,
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
     ),

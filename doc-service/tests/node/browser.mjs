@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
-import { accessible, clipboard, faults, person, saved, serve, status, text, until } from './chromium.mjs'
+import { accessible, clipboard, faults, person, saved, serve, status, text, until, withClipboard } from './chromium.mjs'
 
 const editor = page => page.locator('.cm-content')
 
@@ -157,9 +157,44 @@ const requests = {
     await ana.getByRole('button', { name: 'More about this document' }).click()
     const download = ana.waitForEvent('download')
     await ana.getByRole('menuitem', { name: 'Download as HTML' }).click()
+    // The picture of another server is not loaded.
+    await ana.getByRole('dialog').getByText('1 picture').waitFor()
+    await ana.getByRole('button', { name: 'Download', exact: true }).click()
     const file = await download
     assert.equal(file.suggestedFilename(), 'Plan.html')
     assert.match(await readFile(await file.path(), 'utf8'), /<title>Plan<.*<em>paint</s)
+  },
+
+  /** A file becomes a text, a pasted page becomes Markdown, and a copy has HTML. */
+  async bringIn () {
+    const page = await person('Eve')
+    await page.goto('/')
+    const chooser = page.waitForEvent('filechooser')
+    await page.getByRole('button', { name: 'Open a file' }).click()
+    await (await chooser).setFiles({ name: 'Notes.md', mimeType: 'text/markdown', buffer: Buffer.from('![a](gone.png)') })
+    await page.getByRole('dialog').getByText('1 picture').waitFor()
+    await page.getByRole('button', { name: 'Open', exact: true }).click()
+    await editor(page).waitFor()
+    const id = new URL(page.url()).pathname.slice('/d/'.length)
+    const has = wanted => until(wanted, async () => {
+      const source = await page.evaluate(async id => await (await fetch(`/documents/${id}?format=text`)).text(), id)
+      return source === wanted || source
+    })
+    const press = async (...keys) => { for (const key of keys) await editor(page).press(key) }
+    await has('![a](gone.png)')
+    await withClipboard(() => navigator.clipboard.write([new ClipboardItem({
+      'text/html': new Blob(['<h2>Tea</h2><p><b>hot</b></p>'], { type: 'text/html' }),
+      'text/plain': new Blob(['Tea hot'], { type: 'text/plain' })
+    })]))
+    await press('Control+a', 'Control+Shift+v', 'Control+v')
+    await has('Tea hot\n\n## Tea\n\n**hot**')
+    await press('Control+a', 'Control+x')
+    const html = await withClipboard(async () => await (await (await navigator.clipboard.read())[0].getType('text/html')).text())
+    assert.match(html, /<h2[^>]*>\s*Tea<.*<strong>hot</s)
+    await press('Control+v', '!')
+    await has('Tea hot\n\n## Tea\n\n**hot**!')
+    await page.evaluate(id => fetch(`/documents/${id}`, { method: 'DELETE' }), id)
+    await page.context().close()
   },
 
   /** The address goes to the clipboard. */

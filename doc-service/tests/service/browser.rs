@@ -32,6 +32,7 @@ fn people_write_together_in_the_browser() {
 
     ask("preview", json!({}));
     ask("takeAway", json!({}));
+    ask("bringIn", json!({}));
     ask("copyAddress", json!({}));
     let replaced = ask("replace", json!({ "words": "paint", "by": "colour" }));
     assert!(replaced.as_str().unwrap().contains("Buy *colour*"), "{replaced}");

@@ -176,7 +176,7 @@ fn a_text_file_is_read_as_the_person_says_and_other_files_are_refused_in_words()
     let listed =
         || request(&stage.service, "GET", "/documents", None).json()["documents"].as_array().unwrap().len();
     assert_eq!(listed(), 2);
-    for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "as a spreadsheet")] {
+    for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "cannot be read")] {
         let (status, _, body) = exchange(&stage.service, "POST", "/files", file);
         assert!(status == 400 && String::from_utf8_lossy(&body).contains(reason), "{status} {reason}");
     }

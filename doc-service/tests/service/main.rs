@@ -74,6 +74,7 @@ mod roots;
 mod saving;
 mod sheets;
 mod support;
+mod text_files;
 mod two_services;
 mod upgrading;
 mod versions;

@@ -1,13 +1,19 @@
-// Spreadsheet files: opens them as new documents, and saves sheets as files.
+// Opens files as new documents, and saves documents as files.
 
-import { documentPath, pagePath } from './address'
+import { documentPath, LIST_PATH, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
 
 /** Endings of the names of files that can be opened. */
-const ENDINGS = '.xlsx,.xlsm,.ods,.csv,.tsv,.tab,.txt'
+const ENDINGS = '.md,.markdown,.txt,.html,.htm,.docx,.zip,.xlsx,.xlsm,.ods,.csv,.tsv,.tab'
+
+/** Most bytes of a folder of notes: `FILE_BYTES_MAX` of the service. */
+const FOLDER_BYTES_MAX = 32 * 2 ** 20
+
+/** The formats of the service in which documents are saved. */
+export type FileFormat = 'xlsx' | 'csv' | 'markdown' | 'html' | 'docx'
 
 /** Encodings to choose from. A guessed one is added. */
 const ENCODINGS = ['UTF-8', 'windows-1252', 'windows-1250', 'windows-1251', 'UTF-16LE', 'Shift_JIS', 'GBK']
@@ -28,7 +34,7 @@ interface Preview {
   rows: string[][]
 }
 
-type Created = DocumentInfo & { not_kept: Losses }
+type Created = DocumentInfo & { not_kept: Losses; others?: DocumentInfo[] }
 
 /** Asks for a file, and makes a document from it. */
 export function openFile(): void {
@@ -36,12 +42,41 @@ export function openFile(): void {
   input.addEventListener('change', () => {
     const file = input.files?.[0]
     if (file === undefined) return
-    const failed = (error: Error): void => {
-      openDialog(messages.files.notOpened(file.name), [h('p', {}, error.message)])
-    }
-    void (/\.(csv|tsv|tab|txt)$/i.test(file.name) ? openText(file) : make(file, {})).catch(failed)
+    const isTable = /\.(csv|tsv|tab)$/i.test(file.name)
+    const isSheet = /^[^.]*$|\.(xls[xm]?|ods)$/i.test(file.name)
+    void (isTable ? openText(file) : isSheet ? make(file, {}) : makeTexts(file.name, file)).catch(notOpened(file.name))
   })
   input.click()
+}
+
+/** Asks for a folder, and makes a text of each note in it. */
+export function openFolder(): void {
+  const input = h('input', { type: 'file', webkitdirectory: true })
+  input.addEventListener('change', () => {
+    const files = [...(input.files ?? [])].filter(file => !file.webkitRelativePath.includes('/.'))
+    const name = files[0]?.webkitRelativePath.split('/')[0]
+    if (name === undefined) return
+    const open = async (): Promise<void> => {
+      if (files.reduce((bytes, file) => bytes + file.size, 0) > FOLDER_BYTES_MAX) throw new Error(messages.files.folderTooLarge)
+      await makeTexts(`${name}.zip`, await (await import('./zip')).zip(files), name)
+    }
+    void open().catch(notOpened(name))
+  })
+  input.click()
+}
+
+const notOpened = (name: string) => (error: Error) => openDialog(messages.files.notOpened(name), [h('p', {}, error.message)])
+
+/** Makes texts from a file, and shows them. If something would be lost, the person decides first. */
+async function makeTexts(name: string, file: Blob, shownName = name): Promise<void> {
+  const send = async (lossless: boolean): Promise<Partial<Created>> => {
+    const made = await upload<Partial<Created>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
+    if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
+    return made
+  }
+  const { id, not_kept: losses = {} } = await send(true)
+  const run = async (): Promise<void> => void (await send(false))
+  if (id === undefined) openDialog(messages.files.openQuestion(shownName), notKept(losses), { label: messages.files.open, run })
 }
 
 /** Makes a document from a file, and shows it. Before that, the person reads what it does not keep. */
@@ -125,14 +160,18 @@ async function openText(file: File): Promise<void> {
   )
 }
 
-/** Saves a sheet as a file. Before that, the person reads what the file does not keep. */
-export async function saveFile({ id, title }: DocumentInfo, format: 'xlsx' | 'csv'): Promise<void> {
+/** Saves a document as a file. Before that, the person reads what the file does not keep. */
+export async function saveFile({ id, title }: DocumentInfo, format: FileFormat): Promise<void> {
   // An open document shows one of its sheets. A csv file has only that one.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''
+  const shown = ['markdown', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
   try {
-    const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}`, id)
-    const run = async (): Promise<void> => save(content, `${title}.${format}`)
+    const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}${shown}`, id)
+    // Markdown takes its pictures along in a zip file. Plain text and code have their endings in their titles.
+    const ending = content.type === 'application/zip' ? 'zip' : format === 'markdown' ? 'md' : format
+    const run = async (): Promise<void> =>
+      save(content, content.type.startsWith('text/plain') ? title : `${title.replace(/\.md$/, '')}.${ending}`)
     if (Object.keys(losses).length === 0) return await run()
     openDialog(messages.files.saved(title), notKept(losses), { label: messages.download, run })
   } catch (error) {
@@ -141,7 +180,7 @@ export async function saveFile({ id, title }: DocumentInfo, format: 'xlsx' | 'cs
 }
 
 /** Hands a file to the person. */
-export function save(content: Blob, name: string): void {
+function save(content: Blob, name: string): void {
   const address = URL.createObjectURL(content)
   h('a', { href: address, download: name.replace(/[/\\]/g, '-') }).click()
   setTimeout(() => URL.revokeObjectURL(address), 10_000)

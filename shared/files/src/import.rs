@@ -13,7 +13,7 @@ use super::{FileError, Format, ods, package, xlsx};
 const ZIP: &[u8] = b"PK";
 
 /// First bytes of a compound file: an old or encrypted document.
-const COMPOUND: &[u8] = &[0xd0, 0xcf, 0x11, 0xe0];
+pub(super) const COMPOUND: &[u8] = &[0xd0, 0xcf, 0x11, 0xe0];
 
 /// Wishes of the person who opens a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,11 +75,14 @@ fn format_of(file: &[u8]) -> Result<Format, FileError> {
             (false, false) => Err(FileError::Unknown),
         };
     }
-    // Other binary files have zeros soon. UTF-16 has them too, and begins with a mark.
-    let is_binary = file.iter().take(1024).any(|byte| *byte == 0)
+    if is_binary(file) { Err(FileError::Unknown) } else { Ok(Format::Csv) }
+}
+
+/// Binary files have zeros soon. UTF-16 has them too, and begins with a mark.
+pub(super) fn is_binary(file: &[u8]) -> bool {
+    file.iter().take(1024).any(|byte| *byte == 0)
         && !file.starts_with(&[0xff, 0xfe])
-        && !file.starts_with(&[0xfe, 0xff]);
-    if is_binary { Err(FileError::Unknown) } else { Ok(Format::Csv) }
+        && !file.starts_with(&[0xfe, 0xff])
 }
 
 impl From<EditError> for FileError {

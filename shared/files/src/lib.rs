@@ -1,4 +1,5 @@
-//! Files of other spreadsheet programs: xlsx, ods, csv and tsv.
+//! Files of other programs: xlsx, ods, csv and tsv for sheets, and in [`prose`] Markdown, HTML and docx for
+//! texts.
 //!
 //! A file may be damaged or hostile. So a service or a window calls [`process::read`], which reads it in a
 //! separate process with limited memory and time.
@@ -21,8 +22,8 @@
 //! - [`import`]: makes the updates of a new document from a file. [`process`]: the same in a process of its
 //!   own.
 //! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
-//! - [`losses`]: parts of a file or document that the other one cannot keep.
-//! - `package`: files inside an xlsx file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
+//! - [`losses`]: parts of a file or document that the other one cannot keep. `error`: the error.
+//! - `package`: files inside a zip file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
 //! - `date_time`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
 //! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
@@ -35,21 +36,23 @@ mod comparison;
 pub mod convert;
 mod date_time;
 mod element;
+mod error;
 pub mod export;
 pub mod import;
 pub mod losses;
 mod ods;
 mod package;
 pub mod process;
+pub mod prose;
 pub mod text;
 mod xlsx;
 
 pub use convert::{convert, values};
+pub use error::FileError;
 pub use export::export;
 pub use import::{Imported, Options};
 pub use losses::Losses;
 pub use process::serve_if_asked;
-use serde::{Deserialize, Serialize};
 
 /// A kind of file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -92,32 +95,6 @@ impl Format {
             Format::Tsv => "text/tab-separated-values; charset=utf-8",
         }
     }
-}
-
-/// Reasons why a file cannot be read or written.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-pub enum FileError {
-    /// It is no spreadsheet.
-    #[error("this file cannot be read as a spreadsheet: use xlsx, ods, csv or tsv")]
-    Unknown,
-    /// It has the form of Excel 97, or is encrypted, which looks the same.
-    #[error("this file is protected by a password, or older than 2007: save it as xlsx without a password")]
-    Locked,
-    /// It cannot be understood. The text says what is wrong.
-    #[error("the file is damaged: {0}")]
-    Damaged(String),
-    /// It has too much of something.
-    #[error("the file is too large: {0}")]
-    TooLarge(String),
-    /// The process that read it ended.
-    #[error("the file is damaged, or needs too much memory or time")]
-    Limit,
-    /// There is no such sheet.
-    #[error("there is no sheet {0}")]
-    NoSheet(String),
-    /// Files of this kind are only read.
-    #[error("this kind of file cannot be written: xlsx, csv and tsv can")]
-    OnlyRead,
 }
 
 #[cfg(test)]

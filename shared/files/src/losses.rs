@@ -70,6 +70,26 @@ pub enum Lost {
     Merges,
     /// Letters of a text file that are not in its encoding.
     Letters,
+    /// Fonts, colours, underlining and alignment in a text.
+    TextLooks,
+    /// Headers and footers of pages.
+    Headers,
+    /// Comments on a text.
+    Comments,
+    /// Tracked changes. They are accepted.
+    TrackedChanges,
+    /// The layout of equations. Their letters stay.
+    Equations,
+    /// Videos, sounds, frames and other embedded objects.
+    Objects,
+    /// Ranges of sheets that stand in a text, and cannot be read or become a table.
+    Ranges,
+    /// The rows and columns of large ranges that a text does not show.
+    CutRanges,
+    /// Links from one note to another. Their source stays.
+    NoteLinks,
+    /// Files in an archive that are neither notes nor their pictures.
+    Files,
 }
 
 impl Losses {
@@ -156,6 +176,21 @@ impl Lost {
             Lost::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
             Lost::ChartDetails => uncounted(msgid("colours, labels and scales of charts")),
             Lost::RuleDetails => uncounted(msgid("details of conditional formats and lists")),
+            Lost::TextLooks => uncounted(msgid("fonts, colours, underlining and alignment")),
+            Lost::Headers => uncounted(msgid("headers and footers")),
+            Lost::Comments => msgid_plural("{count} comment", "{count} comments"),
+            Lost::TrackedChanges => msgid_plural(
+                "{count} tracked change (it is accepted)",
+                "{count} tracked changes (they are accepted)",
+            ),
+            Lost::Equations => {
+                msgid_plural("{count} equation (its letters stay)", "{count} equations (their letters stay)")
+            }
+            Lost::Objects => msgid_plural("{count} embedded object", "{count} embedded objects"),
+            Lost::Ranges => msgid_plural("{count} range of a sheet", "{count} ranges of sheets"),
+            Lost::CutRanges => msgid_plural("{count} large range is cut", "{count} large ranges are cut"),
+            Lost::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
+            Lost::Files => msgid_plural("{count} other file", "{count} other files"),
             Lost::Macros => uncounted(msgid("macros")),
             Lost::Protection => uncounted(msgid("protection of cells")),
             Lost::Fonts => uncounted(msgid("fonts and sizes of letters")),

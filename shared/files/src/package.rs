@@ -1,7 +1,7 @@
-//! The parts of a zip file with XML: an xlsx or ods file (Open Packaging Conventions, ECMA-376 part 2).
+//! The parts of a zip file with XML: an xlsx, docx or ods file (Open Packaging Conventions, ECMA-376 part 2).
 
 use std::borrow::Cow;
-use std::io::{BufReader, Cursor};
+use std::io::{BufReader, Cursor, Read};
 
 use quick_xml::events::{BytesStart, Event};
 use shared::limits::FILE_UNPACKED_BYTES_MAX;
@@ -53,6 +53,19 @@ impl<'f> Package<'f> {
         names.filter(|name| name.starts_with(start)).collect()
     }
 
+    /// Returns the bytes of a part, or `None` if it is missing or has more than `bytes_max`.
+    pub(super) fn bytes(&mut self, part: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, FileError> {
+        let Some(at) = self.0.index_for_name(part) else { return Ok(None) };
+        let mut bytes = Vec::new();
+        self.0
+            .by_index(at)
+            .map_err(damaged)?
+            .take(bytes_max as u64 + 1)
+            .read_to_end(&mut bytes)
+            .map_err(damaged)?;
+        Ok((bytes.len() <= bytes_max).then_some(bytes))
+    }
+
     /// Visits all elements of a part in the order of their starts. A missing part has none.
     pub(super) fn elements(
         &mut self,
@@ -99,7 +112,7 @@ impl<'f> Package<'f> {
 }
 
 /// Returns the path of a part that is named in a folder.
-fn path(folder: &str, target: &str) -> String {
+pub(super) fn path(folder: &str, target: &str) -> String {
     if let Some(whole) = target.strip_prefix('/') {
         return whole.to_owned();
     }

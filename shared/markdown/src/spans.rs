@@ -9,7 +9,7 @@ use crate::lines::{self, Prefix, run};
 use crate::tables::{Align, cells, content};
 
 /// The additions of GitHub Flavored Markdown, with footnotes and mathematics.
-pub(crate) const OPTIONS: Options = Options::ENABLE_TABLES
+pub const OPTIONS: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_STRIKETHROUGH)
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_FOOTNOTES)

@@ -10,7 +10,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (DOCUMENT, &["shared"]),
     (SHEET, &["shared", DOCUMENT]),
     (CALC, &["shared", DOCUMENT, SHEET]),
-    (FILES, &["shared", DOCUMENT, SHEET, CALC]),
+    (FILES, &["shared", DOCUMENT, SHEET, CALC, MARKDOWN]),
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     (MARKDOWN, &[]),
     ("persistence", &["shared"]),

@@ -1,8 +1,8 @@
 // What people do with whole documents.
 
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, request, requestText, WAIT_MS } from '../api'
-import { save, saveFile } from '../files'
+import { type DocumentInfo, request, WAIT_MS } from '../api'
+import { type FileFormat, saveFile } from '../files'
 import { messages } from '../messages'
 import { mayWrite, type Role } from '../session'
 import { askForText, openDialog } from '../ui/dialog'
@@ -52,15 +52,8 @@ export function changes(role: Role, rename: () => void, remove: () => void): Men
 
 /** Entries of a menu that save a document as a file. */
 export function downloads(info: DocumentInfo): MenuItem[] {
-  const item = (label: string, format: 'text', ending: string, convert = async (content: string) => content): MenuItem => ({
-    label,
-    icon: 'download',
-    run: () => {
-      void download(info, format, ending, convert)
-    },
-  })
-  const file = (label: string, format: 'xlsx' | 'csv'): MenuItem => ({
-    label: messages.downloadAs(label),
+  const file = (name: string, format: FileFormat): MenuItem => ({
+    label: messages.downloadAs(name),
     icon: 'download',
     run: () => {
       void saveFile(info, format)
@@ -68,21 +61,6 @@ export function downloads(info: DocumentInfo): MenuItem[] {
   })
   if (info.kind === 'sheet') return [file('Excel', 'xlsx'), file('CSV', 'csv')]
   // A title such as `notes.txt` has its ending.
-  if (/\.\w+$/.test(info.title)) return [item(messages.download, 'text', '')]
-  const toPage = async (source: string): Promise<string> => (await import('../text/web-page')).webPage(info.title, source)
-  return [item(messages.downloadAs('Markdown'), 'text', '.md'), item(messages.downloadAs('HTML'), 'text', '.html', toPage)]
-}
-
-async function download(
-  { id, title }: DocumentInfo,
-  format: string,
-  ending: string,
-  convert: (content: string) => Promise<string>,
-): Promise<void> {
-  try {
-    const content = await convert(await requestText(`${documentPath(id)}?format=${format}`, id))
-    save(new Blob([content], { type: 'text/plain' }), title + ending)
-  } catch (error) {
-    openDialog(messages.notDownloaded, [h('p', {}, (error as Error).message)])
-  }
+  const source = { ...file('Markdown', 'markdown'), ...(/\.[a-z]+$/i.test(info.title) && { label: messages.download }) }
+  return [source, file('HTML', 'html'), file('Word', 'docx')]
 }

@@ -7,7 +7,7 @@ import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
-import { openFile } from '../files'
+import { openFile, openFolder } from '../files'
 import { messages } from '../messages'
 import { copiedIds, forgetBarred, forgetCopy, keepCopy, LIST, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
@@ -73,7 +73,8 @@ class List {
     { class: 'choices' },
     h('button', { type: 'button', class: 'primary', onclick: () => this.make('text') }, icon('plus'), messages.newText),
     h('button', { type: 'button', onclick: () => this.make('sheet') }, icon('plus'), messages.newSheet),
-    h('button', { type: 'button', onclick: openFile }, icon('sheet'), messages.files.openFile),
+    h('button', { type: 'button', onclick: openFile }, icon('text'), messages.files.openFile),
+    h('button', { type: 'button', onclick: openFolder }, icon('folder'), messages.files.openFolder),
   )
 
   private readonly views = h('nav', { class: 'views', 'aria-label': messages.view, hidden: true })

@@ -357,6 +357,11 @@ export const en = {
   // Spreadsheet files
   files: {
     openFile: 'Open a file',
+    openFolder: 'Open a folder',
+    openQuestion: (name: string) => `Open “${name}”?`,
+    folderTooLarge: 'The folder is too large: it may have 32 MB.',
+    pastedPlain: 'The words were pasted without their formats.',
+    picturesNotPasted: (count: number) => `${counted(count, 'picture was', 'pictures were')} not pasted.`,
     open: 'Open',
     show: 'Show the document',
     notOpened: (name: string) => `“${name}” was not opened`,
@@ -400,6 +405,16 @@ export const en = {
       long_texts: (count: number) => `The ends of ${counted(count, 'long text', 'long texts')}`,
       merges: (count: number) => counted(count, 'merged area', 'merged areas'),
       letters: (count: number) => `${counted(count, 'letter', 'letters')} that cannot be read. Another encoding may fit.`,
+      text_looks: () => 'Fonts, colours, underlining and alignment',
+      headers: () => 'Headers and footers',
+      comments: (count: number) => counted(count, 'comment', 'comments'),
+      tracked_changes: (count: number) => `${counted(count, 'tracked change', 'tracked changes')}. All are accepted.`,
+      equations: (count: number) => `${counted(count, 'equation', 'equations')}. The letters stay.`,
+      objects: (count: number) => counted(count, 'embedded object', 'embedded objects'),
+      ranges: (count: number) => counted(count, 'range of a sheet', 'ranges of sheets'),
+      cut_ranges: (count: number) => `The ends of ${counted(count, 'large range', 'large ranges')}`,
+      note_links: (count: number) => counted(count, 'link between notes', 'links between notes'),
+      files: (count: number) => counted(count, 'other file', 'other files'),
     },
   },
 

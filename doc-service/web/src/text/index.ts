@@ -1,5 +1,6 @@
 // A text: the editor, the preview of Markdown, and the tools above them.
 
+import { StateEffect } from '@codemirror/state'
 import type { DocumentInfo } from '../api'
 import { review } from '../comments/subject'
 import { messages } from '../messages'
@@ -7,6 +8,7 @@ import type { OpenCopy } from '../offline/copies'
 import { everybody, once } from '../people'
 import { onlyRead, type Session } from '../session'
 import { h } from '../ui/dom'
+import { clipboard } from './clipboard'
 import { offerForComments } from './comments'
 import { TextConnection } from './connection'
 import { summary } from './count'
@@ -19,6 +21,9 @@ import { Panes } from './panes'
 
 /** Time after an edit before words are counted and the preview is shown anew. */
 const CALM_MS = 200
+
+/** Time for which a notice about a paste is shown. */
+const NOTICE_MS = 8_000
 
 /** The root type with the letters of a text document. */
 const CONTENT = 'content'
@@ -106,6 +111,16 @@ class TextPage {
       form: formOf(document.title),
       canWrite: session.canWrite,
     })
+    const pasting = clipboard({
+      id: document.id,
+      isMarkdown: () => formOf(document.title) === 'markdown',
+      endUndoStep: () => this.editor.undoManager.stopCapturing(),
+      tell: notice => {
+        session.report({ notice })
+        setTimeout(() => session.report({ notice: '' }), NOTICE_MS)
+      },
+    })
+    this.editor.view.dispatch({ effects: StateEffect.appendConfig.of(pasting) })
     this.panes = new Panes(root, this.editor, session.canWrite)
     offerForComments(this.editor.view, connection.doc.getText(CONTENT), () => this.panes.showEditor())
     if (session.role === 'comment') this.panes.showEditor()

@@ -1,0 +1,234 @@
+//! Texts and files: opens files as texts, and saves or prints the open text.
+//!
+//! The service reads a file, because it keeps the pictures. The window writes one, so that it has the last
+//! letter, also offline.
+
+use std::path::{Path, PathBuf};
+
+use adw::prelude::*;
+use bytes::Bytes;
+use gtk::gdk_pixbuf::Pixbuf;
+use gtk::{gio, glib};
+use hyper::Method;
+use relm4::{adw, gtk};
+use rustidocs_document::Kind;
+use rustidocs_files::prose::{self, Content, Format, Text};
+use rustidocs_files::{FileError, Losses};
+use rustidocs_markdown::Embed;
+use serde::Deserialize;
+use serde_json::Value;
+use shared::limits::FILE_BYTES_MAX;
+use shared::rt::fs;
+
+use super::AppMsg;
+use super::files::{accepts, choose, in_background, sentence, tell};
+use crate::convert::locale_name;
+use crate::i18n::{tr, trn};
+use crate::session::url::path_segment;
+use crate::session::{Api, Body, DirectoryError, DocumentHandle};
+use crate::text::paper;
+
+/// Most files and folders that are looked at in a folder of notes. Links may form a circle.
+const ENTRIES_MAX: usize = 10_000;
+
+/// The longer side of a chart in a file, pixels.
+const CHART_PIXELS: i32 = 1_200;
+
+/// The answer of `POST /files`.
+#[derive(Deserialize)]
+struct Imported {
+    /// It is missing if no text was made.
+    id: Option<String>,
+    not_kept: Losses,
+    #[serde(default)]
+    others: Vec<Value>,
+}
+
+/// Makes texts from a file or a folder, and opens the first.
+pub(super) async fn open(
+    window: &adw::ApplicationWindow,
+    api: &Api,
+    path: PathBuf,
+    app: &relm4::Sender<AppMsg>,
+) -> Result<(), String> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let address = format!("/files?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
+    let file = Bytes::from(in_background(move || content(&path)).await??);
+    let send = async |address: &str| {
+        let answer =
+            api.bytes(Method::POST, address, Body::File(file.clone())).await.map_err(|it| it.to_string())?;
+        serde_json::from_slice::<Imported>(&answer)
+            .map_err(|_| tr("The server’s answer cannot be read.").to_owned())
+    };
+    let mut made = send(&format!("{address}&lossless=1")).await?;
+    if made.id.is_none() && accepts(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
+    {
+        made = send(&address).await?;
+    }
+    if let Some(id) = made.id.and_then(|id| id.parse().ok()) {
+        app.emit(AppMsg::Open(id, Kind::Text));
+    }
+    if !made.others.is_empty() {
+        let count = made.others.len() + 1;
+        app.emit(AppMsg::Notice(trn!("{count} text was made.", "{count} texts were made.", count, count)));
+    }
+    Ok(())
+}
+
+/// Asks for a format and a name, and saves a text there.
+pub(super) fn save(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
+    let window = window.clone();
+    relm4::spawn_local(async move {
+        if let Err(words) = write(&window, &handle, &title, source).await {
+            tell(&window, tr("The file was not saved"), &words);
+        }
+    });
+}
+
+/// Opens the dialog for printing a text.
+pub(super) fn print(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
+    let window = window.clone();
+    relm4::spawn_local(async move {
+        let printed = async {
+            let (text, flow, losses) = for_paper(&handle, &title, source).await?;
+            if losses.is_empty()
+                || accepts(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
+            {
+                paper::print(window.upcast_ref(), &title, text, flow, None).await?;
+            }
+            Ok::<_, String>(())
+        };
+        if let Err(words) = printed.await {
+            tell(&window, tr("The text was not printed"), &words);
+        }
+    });
+}
+
+async fn write(
+    window: &adw::ApplicationWindow,
+    handle: &DocumentHandle,
+    title: &str,
+    source: String,
+) -> Result<(), String> {
+    let heading = tr!("Save “{title}”?", title);
+    let place = async |name: &str, losses: &Losses| {
+        if !losses.is_empty() && !accepts(window, &heading, losses, tr("_Save")).await {
+            return None;
+        }
+        choose(window, gtk::FileChooserAction::Save, tr("Save as File"), tr("_Save"), Some(name)).await
+    };
+    let answer = ask_format(window, title).await;
+    if answer == "pdf" {
+        let (text, flow, losses) = for_paper(handle, title, source).await?;
+        let Some(path) = place(&text.file_name("pdf"), &losses).await else { return Ok(()) };
+        return paper::print(window.upcast_ref(), title, text, flow, Some(path)).await;
+    }
+    let Some(format) = Format::named(&answer) else { return Ok(()) };
+    let text = gather(handle, title, source, async |_| true).await?;
+    let file = in_background(move || text.export(format)).await?.map_err(sentence)?;
+    let Some(path) = place(&file.name, &file.losses).await else { return Ok(()) };
+    in_background(move || fs::write(&path, file.bytes)).await?.map_err(|error| error.to_string())
+}
+
+/// Returns the word of the chosen format, or `cancel`.
+async fn ask_format(window: &adw::ApplicationWindow, title: &str) -> String {
+    let dialog = adw::MessageDialog::builder()
+        .transient_for(window)
+        .modal(true)
+        .heading(tr("Save as File"))
+        .body(tr("Your edits are saved on the server as you type. A file is a copy."))
+        .default_response("markdown")
+        .close_response("cancel")
+        .build();
+    let source = if rustidocs_markdown::is_markdown(title) { "_Markdown" } else { tr("_Text") };
+    let formats = [("pdf", "_PDF"), ("docx", "_Word (docx)"), ("html", "_HTML"), ("markdown", source)];
+    dialog.add_response("cancel", tr("_Cancel"));
+    dialog.add_responses(&formats);
+    let (to_us, answers) = relm4::channel();
+    dialog.connect_response(None, move |_, answer| drop(to_us.send(answer.to_owned())));
+    dialog.present();
+    answers.recv().await.unwrap_or_default()
+}
+
+async fn for_paper(
+    handle: &DocumentHandle,
+    title: &str,
+    source: String,
+) -> Result<(Text, prose::flow::Flow, Losses), String> {
+    let text = gather(handle, title, source, paper::can_draw).await?;
+    let flow = move || text.flow().map(|(flow, losses)| (text, flow, losses));
+    in_background(flow).await?.map_err(sentence)
+}
+
+/// Gets the pictures, ranges and charts of a text. Those that the service does not give are told as losses.
+async fn gather(
+    handle: &DocumentHandle,
+    title: &str,
+    source: String,
+    is_usable: impl AsyncFn(Bytes) -> bool,
+) -> Result<Text, String> {
+    let (api, text) = (handle.api(), Text::new(title, source));
+    let (embeds, mut text) = in_background(move || (text.embeds(), text)).await?;
+    let locale = path_segment(&locale_name(|name| std::env::var(name).ok()));
+    for embed in embeds {
+        let path = embed.path(handle.document.as_str());
+        let shown = format!("{path}?locale={locale}");
+        let content = match embed {
+            Embed::Picture(_) => match api.bytes(Method::GET, &path, Body::Empty).await {
+                Ok(bytes) if !is_usable(bytes.clone()).await => continue,
+                answer => answer.map(|bytes| Content::Picture(bytes.into())),
+            },
+            Embed::Range { .. } => api.get(&shown).await.map(Content::Cells),
+            Embed::Chart { .. } => match api.bytes(Method::GET, &shown, Body::Empty).await {
+                Ok(svg) => Ok(Content::Picture(in_background(move || png(&svg)).await?.unwrap_or_default())),
+                Err(error) => Err(error),
+            },
+        };
+        match content {
+            Ok(content) => text.add(&embed, content).map_err(sentence)?,
+            // Each further one would wait as long.
+            Err(DirectoryError::Unreachable) => break,
+            Err(_) => {}
+        }
+    }
+    Ok(text)
+}
+
+/// Draws a chart as a picture that any program can show.
+fn png(svg: &[u8]) -> Option<Vec<u8>> {
+    let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from(svg));
+    let pixels =
+        Pixbuf::from_stream_at_scale(&stream, CHART_PIXELS, CHART_PIXELS, true, gio::Cancellable::NONE);
+    pixels.ok()?.save_to_bufferv("png", &[]).ok()
+}
+
+/// Returns the bytes of a file, or a folder as a zip file. Hidden files stay out.
+fn content(path: &Path) -> Result<Vec<u8>, String> {
+    let too_large = |what: String| sentence(FileError::TooLarge(what));
+    let failed = |error: std::io::Error| error.to_string();
+    let (mut ahead, mut files, mut bytes, mut entries) = (vec![path.to_owned()], Vec::new(), 0, 0);
+    while let Some(next) = ahead.pop() {
+        if next.is_dir() {
+            for entry in fs::read_dir(&next).map_err(failed)? {
+                let entry = entry.map_err(failed)?;
+                ahead.extend((!entry.file_name().to_string_lossy().starts_with('.')).then(|| entry.path()));
+                entries += 1;
+                if entries > ENTRIES_MAX {
+                    return Err(too_large(format!("the folder has more than {ENTRIES_MAX} files")));
+                }
+            }
+        } else if next == path || next.is_file() {
+            bytes += fs::metadata(&next).map_err(failed)?.len();
+            if bytes > FILE_BYTES_MAX as u64 {
+                return Err(too_large(format!("at most {} MB", FILE_BYTES_MAX >> 20)));
+            }
+            let content = fs::read(&next).map_err(failed)?;
+            if next == path {
+                return Ok(content);
+            }
+            let inside = next.strip_prefix(path.parent().unwrap_or(path)).unwrap_or(&next);
+            files.push((inside.to_string_lossy().into_owned(), content));
+        }
+    }
+    prose::zip(files.iter().map(|(path, bytes)| (path.clone(), &bytes[..]))).map_err(sentence)
+}

@@ -1,0 +1,251 @@
+//! A text on paper or as PDF, drawn by Pango and cairo. All lengths are points.
+//!
+//! `strips` cuts the text into strips of one line each. A page has as many as fit.
+
+mod strips;
+
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use bytes::Bytes;
+use gtk::gdk_pixbuf::Pixbuf;
+use gtk::prelude::*;
+use gtk::{cairo, gio, glib, pango};
+use relm4::gtk;
+use rustidocs_files::prose::Text;
+use rustidocs_files::prose::flow::Flow;
+use strips::{Area, Mark, Setter, Strip};
+
+use crate::i18n::tr;
+
+/// The room around the text: 2 cm.
+const MARGIN: f64 = 57.0;
+
+/// Blocks that are set before the window may draw again.
+const BLOCKS_AT_ONCE: usize = 100;
+
+/// Most pixels of a picture for each point: 288 an inch.
+const PIXELS_PER_POINT_MAX: f64 = 4.0;
+
+/// A text while it is printed.
+struct Job {
+    text: Text,
+    flow: Flow,
+    /// Number of blocks that have their strips.
+    done: usize,
+    strips: Vec<Strip>,
+    /// The first strip of each page.
+    pages: Vec<usize>,
+}
+
+/// Returns true if the file of a picture can be unpacked here.
+pub(crate) async fn can_draw(picture: Bytes) -> bool {
+    gio::spawn_blocking(move || unpacked(&picture, [16, 16]).is_some()).await.unwrap_or(false)
+}
+
+/// Asks how to print a text, and prints it. With a path, it writes a PDF there instead.
+pub(crate) async fn print(
+    window: &gtk::Window,
+    title: &str,
+    text: Text,
+    flow: Flow,
+    pdf: Option<PathBuf>,
+) -> Result<(), String> {
+    let operation = operation(title, text, flow);
+    let action = match &pdf {
+        Some(path) => {
+            // GTK would only warn about a path that cannot be written.
+            shared::rt::fs::write(path, b"").map_err(|error| error.to_string())?;
+            operation.set_export_filename(path);
+            gtk::PrintOperationAction::Export
+        }
+        None => gtk::PrintOperationAction::PrintDialog,
+    };
+    let ((to_us, outcome), window) = (relm4::channel(), window.clone());
+    // GTK runs a main loop of its own meanwhile. Inside a future, that loop could poll no other.
+    glib::idle_add_local_once(move || drop(to_us.send(operation.run(action, Some(&window)))));
+    match outcome.recv().await {
+        Some(Err(error)) => Err(error.to_string()),
+        Some(Ok(gtk::PrintOperationResult::Error)) | None => Err(tr("Something went wrong.").to_owned()),
+        Some(Ok(_)) => Ok(()),
+    }
+}
+
+fn operation(title: &str, text: Text, flow: Flow) -> gtk::PrintOperation {
+    let operation = gtk::PrintOperation::builder()
+        .job_name(title)
+        .unit(gtk::Unit::Points)
+        .use_full_page(true)
+        .embed_page_setup(true)
+        .show_progress(true)
+        .build();
+    let job = Rc::new(RefCell::new(Job { text, flow, done: 0, strips: Vec::new(), pages: Vec::new() }));
+    let [begun, set] = [Rc::clone(&job), Rc::clone(&job)];
+    operation.connect_begin_print(move |_, _| {
+        let mut job = begun.borrow_mut();
+        (job.done, job.strips) = (0, Vec::new());
+    });
+    operation.connect_paginate(move |operation, context| {
+        let mut job = set.borrow_mut();
+        let is_done = job.set_more(context);
+        if is_done {
+            operation.set_n_pages(job.pages.len() as i32);
+        }
+        is_done
+    });
+    operation.connect_draw_page(move |operation, context, page| {
+        if let Err(error) = job.borrow().draw(context, page as usize) {
+            tracing::error!(%error, "a page cannot be drawn");
+            operation.cancel();
+        }
+    });
+    operation
+}
+
+impl Job {
+    /// Sets the next blocks. Returns true when all pages are known.
+    fn set_more(&mut self, context: &gtk::PrintContext) -> bool {
+        let [width, height] = [context.width(), context.height()].map(|all| (all - 2.0 * MARGIN).max(MARGIN));
+        let setter = Setter { context: context.create_pango_context(), text: &self.text, width, height };
+        let end = self.flow.blocks.len().min(self.done + BLOCKS_AT_ONCE);
+        (self.done..end).for_each(|at| setter.block(&self.flow.blocks, at, &mut self.strips));
+        self.done = end;
+        if end < self.flow.blocks.len() {
+            return false;
+        }
+        setter.notes(&self.flow.notes, &mut self.strips);
+        self.pages = pages(&self.strips, height);
+        true
+    }
+
+    fn draw(&self, context: &gtk::PrintContext, page: usize) -> Result<(), cairo::Error> {
+        let (cairo, right) = (context.cairo_context(), context.width() - MARGIN);
+        let number = |page: usize, right: f64, y: f64| {
+            let layout = context.create_pango_layout();
+            layout.set_font_description(Some(&pango::FontDescription::from_string(strips::FONT)));
+            layout.set_text(&(page + 1).to_string());
+            cairo.move_to(right - f64::from(layout.pixel_size().0), y);
+            pangocairo::functions::show_layout(&cairo, &layout);
+        };
+        let end = self.pages.get(page + 1).copied().unwrap_or(self.strips.len());
+        let mut y = MARGIN;
+        for strip in &self.strips[self.pages.get(page).copied().unwrap_or(end)..end] {
+            for mark in &strip.marks {
+                cairo.save()?;
+                cairo.translate(MARGIN, y);
+                self.draw_mark(&cairo, mark)?;
+                cairo.restore()?;
+            }
+            let heading =
+                strip.leads_to.and_then(|to| self.strips.iter().position(|it| it.heading == Some(to)));
+            heading.inspect(|at| number(self.pages.partition_point(|first| first <= at) - 1, right, y));
+            y += strip.height;
+        }
+        if self.pages.len() > 1 {
+            number(page, right, context.height() - MARGIN * 0.75);
+        }
+        Ok(())
+    }
+
+    fn draw_mark(&self, cairo: &cairo::Context, mark: &Mark) -> Result<(), cairo::Error> {
+        match mark {
+            Mark::Line { layout, index, x, baseline } => {
+                cairo.move_to(*x, *baseline);
+                layout
+                    .line_readonly(*index)
+                    .inspect(|line| pangocairo::functions::show_layout_line(cairo, line));
+            }
+            Mark::Fill(Area { x, y, width, height }, grey) => {
+                cairo.set_source_rgb(*grey, *grey, *grey);
+                cairo.rectangle(*x, *y, *width, *height);
+                cairo.fill()?;
+            }
+            Mark::Link(Area { x, y, width, height }, address) => {
+                // Versions of cairo differ in whether they transform this rectangle.
+                let ((x, y), (width, height)) =
+                    (cairo.user_to_device(*x, *y), cairo.user_to_device_distance(*width, *height)?);
+                cairo.identity_matrix();
+                const QUOTED: &percent_encoding::AsciiSet =
+                    &percent_encoding::CONTROLS.add(b'\'').add(b'\\').add(b' ');
+                let address = percent_encoding::utf8_percent_encode(address, QUOTED);
+                cairo.tag_begin(
+                    "Link",
+                    &format!("rect=[{x:.0} {y:.0} {width:.0} {height:.0}] uri='{address}'"),
+                );
+                cairo.tag_end("Link");
+            }
+            Mark::Picture(Area { x, y, width, height }, address) => {
+                let Some((picture, bytes)) = self.text.picture(address) else { return Ok(()) };
+                let scale = (width * PIXELS_PER_POINT_MAX / picture.size[0] as f64).min(1.0);
+                let size = picture.size.map(|pixels| (pixels as f64 * scale).ceil() as i32);
+                let Some(pixels) = unpacked(bytes, size) else { return Ok(()) };
+                // A photo may say that it was taken sideways. It keeps its proportions inside its room.
+                let pixels = pixels.apply_embedded_orientation().unwrap_or(pixels);
+                let scale = (width / f64::from(pixels.width())).min(height / f64::from(pixels.height()));
+                cairo.translate(*x, *y);
+                cairo.scale(scale, scale);
+                cairo.set_source_pixbuf(&pixels, 0.0, 0.0);
+                cairo.paint()?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the first strip of each page. Strips that keep together go to the next page, if they fit there.
+fn pages(strips: &[Strip], height: f64) -> Vec<usize> {
+    let (mut firsts, mut used, mut at) = (vec![0], 0.0, 0);
+    for group in strips.split_inclusive(|strip| !strip.keeps_next) {
+        let all: f64 = group.iter().map(|strip| strip.height).sum();
+        for (index, strip) in group.iter().enumerate() {
+            let needed = if index == 0 && all <= height { all } else { strip.height };
+            if used > 0.0 && used + needed > height && group.iter().any(|strip| !strip.marks.is_empty()) {
+                firsts.push(at);
+                used = 0.0;
+            }
+            (used, at) = (used + strip.height, at + 1);
+        }
+    }
+    firsts
+}
+
+fn unpacked(picture: &[u8], [width, height]: [i32; 2]) -> Option<Pixbuf> {
+    let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from(picture));
+    Pixbuf::from_stream_at_scale(&stream, width, height, false, gio::Cancellable::NONE).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use shared::testing::{TempFolder, binary};
+
+    use super::*;
+    use crate::ui::testing::on_display;
+
+    #[test]
+    fn a_long_text_fills_pages_and_its_contents_name_them() {
+        on_display(|| {
+            let rows: String = (1..=60).map(|row| format!("| row{row} | {row} |\n")).collect();
+            let source =
+                format!("[TOC]\n\n# First\n\n3. three[^a]\n\n|a|b|\n|-|-|\n{rows}\n# Last\n\n[^a]: a note");
+            let (text, folder) = (Text::new("Plan", source), TempFolder::new("paper"));
+            let (flow, pdf) = (text.flow().unwrap().0, folder.path().join("plan.pdf"));
+            let operation = operation("Plan", text, flow);
+            operation.set_export_filename(&pdf);
+            operation.run(gtk::PrintOperationAction::Export, gtk::Window::NONE).unwrap();
+            let read =
+                Command::new(binary::installed("pdftotext")).arg("-layout").arg(&pdf).arg("-").output();
+            let read = String::from_utf8(read.unwrap().stdout).unwrap();
+            let pages: Vec<_> =
+                read.split('\x0c').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+            assert!(pages[0].starts_with("First 1 Last 2 First 3. three"), "{read}");
+            assert!(pages[1].contains("row60 60 Last 1. a note"), "{read}");
+            assert!(
+                (1..=60).all(|row| pages.join(" ").matches(&format!("row{row} {row} ")).count() == 1),
+                "{read}"
+            );
+        });
+    }
+}

@@ -1,0 +1,109 @@
+// Pasted HTML becomes Markdown, and a copy has HTML too.
+//
+// The service converts. The plain text of a paste stands in the text at once, so nobody waits, and offline it stays. Its
+// Markdown then takes its place, as a step of undo of its own.
+
+import { syntaxTree } from '@codemirror/language'
+import type { EditorState, Extension } from '@codemirror/state'
+import { EditorView } from '@codemirror/view'
+import type { SyntaxNode } from '@lezer/common'
+import { request, WAIT_MS } from '../api'
+import type { Losses } from '../files'
+import { messages } from '../messages'
+import { Preview } from './preview'
+
+/** Marks HTML as copied from a text, as in `shared/files/src/prose`. */
+const COPY = '<div data-rustidocs-copy'
+
+/** Longest selection that is copied as HTML too, in UTF-16 units. The page waits while that is made. */
+const COPY_LENGTH_MAX = 256 * 1024
+
+/** The answer of `POST /pastes/{id}`. */
+interface Pasted {
+  markdown: string | null
+  not_kept: Losses
+}
+
+/** The text that the clipboard serves. */
+export interface ClipboardHost {
+  id: string
+  isMarkdown: () => boolean
+  endUndoStep: () => void
+  /** Tells the person something. */
+  tell: (words: string) => void
+}
+
+/** Returns the extension for one editor. */
+export function clipboard(host: ClipboardHost): Extension {
+  /** The places of the pastes whose Markdown is on its way. */
+  const waiting = new Set<{ from: number; to: number }>()
+
+  const convert = async (view: EditorView, html: string, from: number, plain: string): Promise<void> => {
+    const place = { from, to: from + plain.length }
+    const around = {
+      before: view.state.sliceDoc(Math.max(from - 2, 0), from),
+      after: view.state.sliceDoc(place.to, place.to + 2),
+    }
+    const path = `/pastes/${encodeURIComponent(host.id)}?${new URLSearchParams(around).toString()}`
+    waiting.add(place)
+    try {
+      const options = { body: new Blob([html]), document: host.id, wait: WAIT_MS.work }
+      const { markdown, not_kept: lost } = await request<Pasted>('POST', path, options)
+      if (markdown === null || view.state.readOnly || view.state.sliceDoc(place.from, place.to) !== plain) return
+      const { head } = view.state.selection.main
+      const selection = head === place.to ? { selection: { anchor: place.from + markdown.length }, scrollIntoView: true } : {}
+      host.endUndoStep()
+      view.dispatch({ changes: { ...place, insert: markdown }, ...selection, userEvent: 'input.paste' })
+      host.endUndoStep()
+      if (lost.pictures !== undefined) host.tell(messages.files.picturesNotPasted(lost.pictures))
+    } catch {
+      host.tell(messages.files.pastedPlain)
+    } finally {
+      waiting.delete(place)
+    }
+  }
+
+  const paste = ({ clipboardData: data }: ClipboardEvent, view: EditorView): boolean => {
+    // For Ctrl+Shift+V, the browser offers no HTML.
+    const [html, plain] = [data?.getData('text/html') ?? '', data?.getData('text/plain').replace(/\r\n?/g, '\n') ?? '']
+    const { state } = view
+    const { from, empty } = state.selection.main
+    // An address makes a link of the selected words.
+    const isAddress = !empty && /^https?:\S+$/.test(plain)
+    const hasPlace = host.isMarkdown() && !state.readOnly && state.selection.ranges.length === 1 && !isInCode(state, from)
+    if (html === '' || plain.trim() === '' || html.includes(COPY) || isAddress || !hasPlace) return false
+    view.dispatch(state.replaceSelection(plain), { userEvent: 'input.paste', scrollIntoView: true })
+    void convert(view, html, from, plain)
+    return true
+  }
+
+  const copy = (event: ClipboardEvent, { state, dom }: EditorView): boolean => {
+    const { from, to, empty } = state.selection.main
+    if (!host.isMarkdown() || empty || state.selection.ranges.length > 1 || to - from > COPY_LENGTH_MAX) return false
+    const html = htmlOf(state.sliceDoc(from, to))
+    // The editor empties the clipboard, and puts the plain text there. The event then goes on to its parent.
+    dom.addEventListener(event.type, () => event.clipboardData?.setData('text/html', html), { once: true })
+    return false
+  }
+
+  return [
+    EditorView.domEventHandlers({ paste, copy, cut: copy }),
+    EditorView.updateListener.of(({ changes }) => {
+      // What is typed at either end stays outside.
+      for (const place of waiting) Object.assign(place, { from: changes.mapPos(place.from, 1), to: changes.mapPos(place.to, -1) })
+    }),
+  ]
+}
+
+function isInCode(state: EditorState, at: number): boolean {
+  for (let node: SyntaxNode | null = syntaxTree(state).resolve(at, -1); node !== null; node = node.parent) {
+    if (node.name === 'FencedCode' || node.name === 'CodeBlock' || (node.name === 'InlineCode' && at < node.to)) return true
+  }
+  return false
+}
+
+function htmlOf(source: string): string {
+  const preview = new Preview()
+  preview.show(source)
+  return source.trim() === '' ? '' : `${COPY}>${preview.element.innerHTML}</div>`
+}

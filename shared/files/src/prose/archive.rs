@@ -1,0 +1,26 @@
+//! Writes zip files.
+
+use std::io::{Cursor, Write};
+
+use rustidocs_markdown::Picture;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipWriter};
+
+use crate::FileError;
+use crate::package::damaged;
+
+/// Returns a zip file with these paths and contents.
+///
+/// # Errors
+///
+/// Two paths are equal.
+pub fn zip<'f>(files: impl IntoIterator<Item = (String, &'f [u8])>) -> Result<Vec<u8>, FileError> {
+    let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+    for (path, bytes) in files {
+        let is_packed = path.rsplit('/').next().and_then(Picture::media_type_of).is_some();
+        let method = if is_packed { CompressionMethod::Stored } else { CompressionMethod::Deflated };
+        zip.start_file(path, SimpleFileOptions::default().compression_method(method)).map_err(damaged)?;
+        zip.write_all(bytes).map_err(damaged)?;
+    }
+    Ok(zip.finish().map_err(damaged)?.into_inner())
+}

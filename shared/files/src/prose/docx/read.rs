@@ -1,0 +1,365 @@
+//! Reads a docx file as HTML, which then becomes Markdown. The address of a picture is its path in the file.
+
+use std::collections::BTreeMap;
+
+use super::INDENT;
+use super::styles::{Item, Role, Styles};
+use crate::FileError;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, path};
+use crate::prose::from_html::{self, lose_looks};
+use crate::prose::{SOURCE_ATTRIBUTE, escaped};
+
+/// Returns the Markdown of a file.
+pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> Result<String, FileError> {
+    let main = package.relations("")?.into_iter().find(|it| it.kind == "officeDocument");
+    let main = main.ok_or(FileError::Unknown)?.target;
+    let related = package.relations(&main)?;
+    let part = |kind: &str| related.iter().find(|it| it.kind == kind).map_or("", |it| &it.target);
+    package.trees(part("comments"), &["comment"], |_| losses.add(Lost::Comments, 1))?;
+    let mut has_headers = false;
+    for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
+        package.trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
+    }
+    losses.add(Lost::Headers, has_headers.into());
+
+    let styles = Styles::read(package, part("styles"), part("numbering"))?;
+    let mut reader = Reader {
+        styles,
+        losses,
+        targets: targets(package, &main)?,
+        notes: BTreeMap::new(),
+        fields: Vec::new(),
+        boxes: String::new(),
+    };
+    let mut body = None;
+    package.trees(&main, &["body"], |it| body = Some(reader.blocks(&it)))?;
+    let mut markdown = from_html::convert(&body.ok_or(FileError::Unknown)?, reader.losses)?.markdown;
+
+    let mut notes = BTreeMap::new();
+    for kind in ["footnote", "endnote"] {
+        let part = part(&format!("{kind}s"));
+        reader.targets = targets(package, part)?;
+        package.trees(part, &[kind], |note| {
+            let number = note
+                .attribute("id")
+                .and_then(|id| reader.notes.get(&(format!("{kind}Reference"), id)).copied());
+            notes.extend(number.map(|number| (number, reader.blocks(&note))));
+        })?;
+    }
+    for (number, html) in notes {
+        let note = from_html::convert(&html, reader.losses)?.markdown;
+        let indented = note.trim_end().replace('\n', "\n    ").replace("\n    \n", "\n\n");
+        markdown.push_str(&format!("\n[^{number}]: {indented}\n"));
+    }
+    Ok(markdown)
+}
+
+/// Returns the addresses of a part's links and pictures, by their ids.
+fn targets(package: &mut Package<'_>, part: &str) -> Result<BTreeMap<String, String>, FileError> {
+    let ((folder, name), mut targets) = (part.rsplit_once('/').unwrap_or(("", part)), BTreeMap::new());
+    package.trees(&path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
+        let is_inside = it.attribute("TargetMode").as_deref() != Some("External");
+        let target =
+            it.attribute("Target").map(|target| if is_inside { path(folder, &target) } else { target });
+        targets.extend(it.attribute("Id").zip(target));
+    })?;
+    Ok(targets)
+}
+
+struct Reader<'l> {
+    styles: Styles,
+    losses: &'l mut Losses,
+    targets: BTreeMap<String, String>,
+    /// Our numbers of footnotes and endnotes, by the name of their mark and their id.
+    notes: BTreeMap<(String, String), usize>,
+    /// The instructions of the open fields.
+    fields: Vec<String>,
+    /// The text boxes of the current paragraph. They follow it.
+    boxes: String,
+}
+
+/// The HTML of paragraphs and tables, with the elements that are still open.
+#[derive(Default)]
+struct Blocks {
+    html: String,
+    /// The last role, if neighbours with that role share an element.
+    group: Option<Role>,
+    /// The level and the last number of each open list.
+    lists: Vec<(usize, Option<u32>)>,
+}
+
+impl Reader<'_> {
+    fn blocks(&mut self, parent: &Element) -> String {
+        let mut out = Blocks::default();
+        self.add_blocks(parent, &mut out);
+        out.close(None, 0);
+        out.html
+    }
+
+    fn add_blocks(&mut self, parent: &Element, out: &mut Blocks) {
+        for child in &parent.children {
+            match child.name() {
+                "p" => self.paragraph(child, out),
+                "tbl" => {
+                    out.close(None, 0);
+                    out.html.push_str(&self.table(child));
+                }
+                "altChunk" => self.losses.add(Lost::Objects, 1),
+                "sdt" | "sdtContent" | "customXml" | "ins" => self.add_blocks(child, out),
+                _ => {}
+            }
+        }
+    }
+
+    fn paragraph(&mut self, paragraph: &Element, out: &mut Blocks) {
+        let role = self.styles.role(paragraph);
+        let item = self.styles.item(paragraph);
+        let property = |name, key| self.styles.property(paragraph, "pPr", name)?.attribute(key);
+        let levels =
+            property("ind", "left").and_then(|left| left.parse::<usize>().ok()).unwrap_or(0) / INDENT;
+        if property("jc", "val").is_some_and(|side| !matches!(&*side, "left" | "start")) {
+            lose_looks(self.losses);
+        }
+        let mut words = String::new();
+        self.inline(paragraph, paragraph, role, &mut words);
+        match (role, item) {
+            (Role::Heading(level), item) => {
+                out.close(None, 0);
+                // Markdown does not number headings.
+                item.inspect(|_| lose_looks(self.losses));
+                out.html.push_str(&format!("<h{level}>{words}</h{level}>"));
+            }
+            (Role::Contents, _) => out.close(Some(role), 0),
+            (_, Some(item)) => {
+                out.item(&item, Some(role).filter(|role| *role == Role::Quote));
+                out.html.push_str(&format!("<p>{words}</p>"));
+            }
+            (Role::Rule, None) => {
+                out.close(None, 0);
+                out.html.push_str(&format!("{words}<hr>"));
+            }
+            (Role::Code, None) => {
+                out.close(Some(role), levels);
+                out.html.push_str(&format!("{words}\n"));
+            }
+            (Role::Body, None) if words.is_empty() => {}
+            (_, None) => {
+                let kept = if role == Role::Continuation { levels.max(1) } else { 0 };
+                out.close(Some(role).filter(|role| *role == Role::Quote), kept);
+                out.html.push_str(&format!("<p>{words}</p>"));
+            }
+        }
+        if !self.boxes.is_empty() {
+            out.close(None, 0);
+            out.html.push_str(&std::mem::take(&mut self.boxes));
+        }
+    }
+
+    fn table(&mut self, table: &Element) -> String {
+        let mut html = String::from("<table>");
+        for row in table.all("tr") {
+            let own = row.child("trPr");
+            if own.and_then(|it| it.child("del")).is_some() {
+                self.losses.add(Lost::TrackedChanges, 1);
+                continue;
+            }
+            let skipped = own.and_then(|it| it.setting("gridBefore")?.parse::<u8>().ok()).unwrap_or(0);
+            html.push_str(&format!("<tr>{}", "<td></td>".repeat(skipped.into())));
+            for cell in row.all("tc") {
+                let property = |name| cell.child("tcPr")?.child(name)?.attribute("val");
+                self.losses.add(Lost::Merges, (property("vMerge").as_deref() == Some("restart")).into());
+                let span = escaped(&property("gridSpan").unwrap_or_default());
+                html.push_str(&format!("<td colspan=\"{span}\">{}</td>", self.blocks(cell)));
+            }
+            html.push_str("</tr>");
+        }
+        html + "</table>"
+    }
+
+    /// Adds the content of a paragraph, or of an element in it.
+    fn inline(&mut self, parent: &Element, paragraph: &Element, role: Role, out: &mut String) {
+        for child in &parent.children {
+            match child.name() {
+                "pPr" | "sdtPr" | "Fallback" => {}
+                "r" => self.run(child, paragraph, role, out),
+                "del" | "moveFrom" => self.losses.add(Lost::TrackedChanges, 1),
+                "oMath" => {
+                    self.losses.add(Lost::Equations, 1);
+                    let parts: Vec<&str> = child.all("t").iter().map(|it| it.text.as_str()).collect();
+                    out.push_str(&format!("<code>{}</code>", escaped(&parts.join(" "))));
+                }
+                name => {
+                    self.losses.add(Lost::TrackedChanges, (name == "ins").into());
+                    let address = match name {
+                        "hyperlink" => {
+                            child.attribute("id").and_then(|id| self.targets.get(&id)).map(|address| {
+                                child
+                                    .attribute("anchor")
+                                    .map_or(address.clone(), |anchor| format!("{address}#{anchor}"))
+                            })
+                        }
+                        _ => child.attribute("instr").and_then(|field| linked(&field)),
+                    };
+                    let mut words = String::new();
+                    self.inline(child, paragraph, role, &mut words);
+                    out.push_str(&link(address, words));
+                }
+            }
+        }
+    }
+
+    fn run(&mut self, run: &Element, paragraph: &Element, role: Role, out: &mut String) {
+        let mut html = String::new();
+        for child in &run.children {
+            match child.name() {
+                "t" => html.push_str(&escaped(&child.text)),
+                "tab" => html.push('\t'),
+                "br" | "cr" => html.push_str("<br>"),
+                "noBreakHyphen" => html.push('\u{2011}'),
+                "sym" => self.losses.add(Lost::Letters, 1),
+                "instrText" => {
+                    self.fields.last_mut().into_iter().for_each(|field| field.push_str(&child.text))
+                }
+                "fldChar" => match child.attribute("fldCharType").as_deref() {
+                    Some("begin") => self.fields.push(String::new()),
+                    Some("end") => drop(self.fields.pop()),
+                    _ => {}
+                },
+                mark @ ("footnoteReference" | "endnoteReference") => {
+                    let (key, next) =
+                        ((mark.to_owned(), child.attribute("id").unwrap_or_default()), self.notes.len() + 1);
+                    out.push_str(&source("span", &format!("[^{}]", self.notes.entry(key).or_insert(next))));
+                }
+                "drawing" | "pict" | "object" => self.drawing(child, &mut html),
+                "AlternateContent" => {
+                    child.children.iter().take(1).for_each(|it| self.drawing(it, &mut html))
+                }
+                _ => {}
+            }
+        }
+        // The style of a heading or a quote gives its whole look. Other styles may only make words bold.
+        let property = |name| {
+            let of_paragraph = || self.styles.property(paragraph, "rPr", name).filter(|_| role == Role::Body);
+            self.styles.property(run, "rPr", name).or_else(of_paragraph)
+        };
+        let is_on = |name| property(name).is_some_and(|it| !is_off(it));
+        if html.is_empty() || is_on("vanish") {
+            return;
+        }
+        if self.styles.names(run).any(|name| name == "tex") {
+            return out.push_str(&source("span", &run.texts("t")));
+        }
+        let height = property("vertAlign").and_then(|it| it.attribute("val"));
+        let tags = [
+            (is_on("b"), "b"),
+            (is_on("i"), "i"),
+            (is_on("strike") || is_on("dstrike"), "s"),
+            (height.as_deref() == Some("superscript"), "sup"),
+            (height.as_deref() == Some("subscript"), "sub"),
+        ];
+        for (_, tag) in tags.into_iter().filter(|(is_on, _)| *is_on) {
+            html = format!("<{tag}>{html}</{tag}>");
+        }
+        if let Some(font) = property("rFonts").and_then(|it| it.attribute("ascii")) {
+            html = format!("<span face=\"{}\">{html}</span>", escaped(&font));
+        }
+        let mut own = run.child("rPr").into_iter().flat_map(|it| &it.children);
+        if own.any(|it| matches!(it.name(), "color" | "u" | "highlight" | "sz" | "rFonts") && !is_off(it)) {
+            lose_looks(self.losses);
+        }
+        out.push_str(&link(self.fields.iter().rev().find_map(|field| linked(field)), html));
+    }
+
+    fn drawing(&mut self, drawing: &Element, out: &mut String) {
+        let boxes = drawing.all("txbxContent");
+        for content in &boxes {
+            let html = std::mem::take(&mut self.boxes) + &self.blocks(content);
+            self.boxes = html;
+        }
+        if !boxes.is_empty() {
+            return;
+        }
+        let words = drawing.all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
+        let pictures = [drawing.all("blip"), drawing.all("imagedata")].concat();
+        for picture in &pictures {
+            let id = ["embed", "link", "id"].iter().find_map(|name| picture.attribute(name));
+            let address = id.and_then(|id| self.targets.get(&id)).map_or("", String::as_str);
+            out.push_str(&format!("<img src=\"{}\" alt=\"{}\">", escaped(address), escaped(&words)));
+        }
+        if pictures.is_empty() {
+            self.losses.add(if drawing.all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
+        }
+    }
+}
+
+impl Blocks {
+    /// Goes on in a `group`, inside at most so many lists.
+    fn close(&mut self, group: Option<Role>, lists: usize) {
+        let goes_on = group == self.group;
+        if !goes_on && self.group == Some(Role::Code) {
+            self.html.push_str("</pre>");
+        }
+        // A quote holds its lists, and a list holds its code.
+        let is_quote = |group| group == Some(Role::Quote);
+        let lists = if is_quote(group) == is_quote(self.group) { lists } else { 0 };
+        while self.lists.len() > lists {
+            self.close_list();
+        }
+        if !goes_on {
+            self.html.push_str(if is_quote(self.group) { "</blockquote>" } else { "" });
+            self.html.push_str(&match group {
+                Some(Role::Code) => "<pre>\n".to_owned(),
+                Some(Role::Quote) => "<blockquote>".to_owned(),
+                Some(Role::Contents) => source("p", "[TOC]"),
+                _ => String::new(),
+            });
+        }
+        self.group = group;
+    }
+
+    fn close_list(&mut self) {
+        let is_numbered = self.lists.pop().is_some_and(|(_, number)| number.is_some());
+        self.html.push_str(if is_numbered { "</li></ol>" } else { "</li></ul>" });
+    }
+
+    fn item(&mut self, &Item { level, number, is_done }: &Item, group: Option<Role>) {
+        self.close(group, usize::MAX);
+        let ends = |&(open, last): &(usize, Option<u32>)| {
+            open > level || open == level && last.map(|last| last.saturating_add(1)) != number
+        };
+        while self.lists.last().is_some_and(ends) {
+            self.close_list();
+        }
+        self.html.push_str(&match (self.lists.pop_if(|(open, _)| *open == level), number) {
+            (Some(_), _) => "</li><li>".to_owned(),
+            (None, Some(start)) => format!("<ol start=\"{start}\"><li>"),
+            (None, None) => "<ul><li>".to_owned(),
+        });
+        self.lists.push((level, number));
+        self.html.extend(
+            is_done.map(|it| if it { "<input type=checkbox checked>" } else { "<input type=checkbox>" }),
+        );
+    }
+}
+
+fn is_off(property: &Element) -> bool {
+    matches!(property.attribute("val").as_deref(), Some("0" | "false" | "off" | "none" | "auto"))
+}
+
+/// Returns the address in the instruction of a field such as `HYPERLINK "https://example.org"`.
+fn linked(field: &str) -> Option<String> {
+    Some(field.trim().strip_prefix("HYPERLINK")?.trim().strip_prefix('"')?.split('"').next()?.to_owned())
+}
+
+fn link(address: Option<String>, html: String) -> String {
+    match address {
+        Some(address) => format!("<a href=\"{}\">{html}</a>", escaped(&address)),
+        None => html,
+    }
+}
+
+fn source(tag: &str, markdown: &str) -> String {
+    format!("<{tag} {SOURCE_ATTRIBUTE}=\"{}\"></{tag}>", escaped(markdown))
+}

@@ -1,0 +1,97 @@
+//! The formats of words in HTML, whether a tag or a style gives them.
+
+use htmd::node::Node;
+
+use super::{attribute, is};
+use crate::prose::is_safe;
+
+/// The formats that Markdown has for words.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Look {
+    pub(super) link: Option<String>,
+    pub(super) is_bold: bool,
+    pub(super) is_italic: bool,
+    pub(super) is_struck: bool,
+    pub(super) is_code: bool,
+    /// True in a heading or the head of a table. They are bold anyway.
+    is_title: bool,
+}
+
+/// The meaning of an element's own style. `None` leaves a format as it is around the element.
+#[derive(Debug, Default)]
+pub(super) struct Style {
+    is_bold: Option<bool>,
+    is_italic: Option<bool>,
+    is_struck: bool,
+    is_monospace: bool,
+    pub(super) is_hidden: bool,
+    /// True for letters of one width in lines that never wrap.
+    pub(super) is_source: bool,
+    /// True if it has looks that Markdown lacks.
+    pub(super) has_other_looks: bool,
+}
+
+impl Look {
+    /// Returns the look inside an element. A style is stronger than its tag: Google Docs puts everything into
+    /// a `b` that is not bold.
+    pub(super) fn inside(&self, node: &Node<'_>, style: &Style) -> Look {
+        let tag = node.tag_name().unwrap_or_default();
+        // The bookmarks and footnotes of word processors have no target in Markdown.
+        let leads_nowhere = |address: &str| {
+            address.is_empty() || address.starts_with("#_") || address.starts_with("#sdfootnote")
+        };
+        let link = attribute(node, "href")
+            .filter(|address| tag == "a" && !leads_nowhere(address) && is_safe(address));
+        Look {
+            link: link.or_else(|| self.link.clone()),
+            is_bold: style.is_bold.unwrap_or(self.is_bold || matches!(tag, "b" | "strong")) && !self.is_title,
+            is_italic: style.is_italic.unwrap_or(self.is_italic || matches!(tag, "i" | "em" | "cite")),
+            is_struck: self.is_struck || style.is_struck || matches!(tag, "s" | "del" | "strike"),
+            is_code: self.is_code
+                || matches!(tag, "code" | "tt" | "kbd" | "samp")
+                || style.is_monospace && matches!(tag, "span" | "font"),
+            is_title: self.is_title,
+        }
+    }
+
+    pub(super) fn without_bold(&self) -> Look {
+        Look { is_bold: false, is_title: true, ..self.clone() }
+    }
+}
+
+impl Style {
+    pub(super) fn of(node: &Node<'_>) -> Style {
+        let is_monospace = |fonts: &str| ["mono", "courier", "consolas"].iter().any(|it| fonts.contains(it));
+        let mut style = Style {
+            is_hidden: node.attr("hidden").is_some()
+                || is(node, "aria-hidden", "true")
+                // Google Docs draws the box of a task as a picture.
+                || is(node, "aria-roledescription", "checkbox"),
+            is_monospace: attribute(node, "face").is_some_and(|fonts| is_monospace(&fonts.to_lowercase())),
+            has_other_looks: matches!(node.tag_name(), Some("u" | "font" | "mark" | "center")),
+            ..Style::default()
+        };
+        let declarations = attribute(node, "style").unwrap_or_default().to_lowercase();
+        for (name, value) in declarations.split(';').filter_map(|it| it.split_once(':')) {
+            let value = value.trim().trim_end_matches("!important").trim_end();
+            match name.trim() {
+                "font-weight" if value != "inherit" => {
+                    style.is_bold =
+                        Some(value.starts_with("bold") || value.parse().is_ok_and(|it: u16| it >= 600));
+                }
+                "font-style" if value != "inherit" => style.is_italic = Some(value != "normal"),
+                "text-decoration" | "text-decoration-line" => {
+                    style.is_struck = value.contains("line-through");
+                    style.has_other_looks |= value.contains("underline");
+                }
+                "font-family" => style.is_monospace = is_monospace(value),
+                "display" => style.is_hidden |= value == "none",
+                "white-space" => style.is_source = value == "pre",
+                "color" | "background-color" | "font-size" | "text-align" => style.has_other_looks = true,
+                _ => {}
+            }
+        }
+        style.is_source &= style.is_monospace;
+        style
+    }
+}

@@ -1,0 +1,341 @@
+//! A text on its way out, with the pictures and cells that stand in it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use rustidocs_markdown::{Embed, OPTIONS, PICTURES_MAX, Picture, is_markdown};
+use rustidocs_sheet::style::Align;
+use serde::Deserialize;
+
+use super::flow::Flow;
+use super::pieces::{Pieces, words_until_end};
+use super::{
+    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, docx, escaped, to_html,
+    too_much_content, zip,
+};
+use crate::FileError;
+use crate::losses::{Losses, Lost};
+
+/// A kind of file that a text can become.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Format {
+    /// Its source. With pictures, it is a zip file that has them in the folder `pictures`.
+    Markdown,
+    /// One page that has its pictures inside.
+    Html,
+    /// Office Open XML (ECMA-376), as Word writes it.
+    Docx,
+}
+
+/// The content of an [`Embed`].
+#[derive(Debug, Clone)]
+pub enum Content {
+    /// The file of a picture, or a picture of a chart.
+    Picture(Vec<u8>),
+    /// The cells of a range.
+    Cells(Excerpt),
+}
+
+/// The cells that a text shows of a range: the answer of `GET /documents/{id}/excerpts/{range}`.
+#[derive(Debug, Clone, Deserialize)]
+pub struct Excerpt {
+    rows: Vec<Vec<Cell>>,
+    is_cut: bool,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+struct Cell {
+    text: String,
+    align: Align,
+    bold: bool,
+}
+
+/// A text to export. The caller gets what [`Text::embeds`] names, with the rights of the person, and
+/// [adds](Text::add) it. What is missing is counted as lost.
+#[derive(Debug, Clone, Default)]
+pub struct Text {
+    title: String,
+    source: String,
+    /// The pictures, by their addresses.
+    pub(super) pictures: BTreeMap<String, (Picture, Vec<u8>)>,
+    /// The lines of each range's table, and true if the range has more cells.
+    tables: BTreeMap<String, (Vec<String>, bool)>,
+    /// The picture of each chart.
+    charts: BTreeMap<String, Embed>,
+    /// Bytes of all these.
+    bytes: usize,
+}
+
+/// A file that was made from a text.
+#[derive(Debug, Clone)]
+pub struct TextFile {
+    /// Its content.
+    pub bytes: Vec<u8>,
+    /// A name for it, with its ending.
+    pub name: String,
+    /// Its media type.
+    pub content_type: &'static str,
+    /// Parts of the text that it does not keep.
+    pub losses: Losses,
+}
+
+impl Format {
+    /// Reads the word of a format in an address.
+    pub fn named(word: &str) -> Option<Format> {
+        match word {
+            "markdown" => Some(Format::Markdown),
+            "html" => Some(Format::Html),
+            "docx" => Some(Format::Docx),
+            _ => None,
+        }
+    }
+
+    /// Returns the media type. Markdown with pictures has that of zip instead.
+    pub fn content_type(self) -> &'static str {
+        match self {
+            Format::Markdown => "text/markdown; charset=utf-8",
+            Format::Html => "text/html; charset=utf-8",
+            Format::Docx => "application/vnd.openxmlformats-officedocument.wordprocessingml.document",
+        }
+    }
+}
+
+impl Text {
+    /// Takes a text. The ending of its title tells if it is Markdown.
+    pub fn new(title: &str, source: impl Into<String>) -> Text {
+        Text { title: title.to_owned(), source: source.into(), ..Text::default() }
+    }
+
+    /// Returns the pictures, ranges and charts that stand in the text, each once.
+    pub fn embeds(&self) -> Vec<Embed> {
+        if !self.has_embeds() || self.source.len() > SOURCE_BYTES_MAX {
+            return Vec::new();
+        }
+        let addresses = Parser::new_ext(&self.source, OPTIONS).filter_map(|event| match event {
+            Event::Start(Tag::Image { dest_url, .. }) => Some(Embed::of(&dest_url)?.address()),
+            _ => None,
+        });
+        let addresses: BTreeSet<String> = addresses.collect();
+        let all = || addresses.iter().filter_map(|address| Embed::of(address));
+        let pictures = all().filter(|it| matches!(it, Embed::Picture(_))).take(PICTURES_MAX);
+        pictures.chain(all().filter(|it| !matches!(it, Embed::Picture(_))).take(RANGES_MAX)).collect()
+    }
+
+    /// Adds the content of a picture, a range or a chart.
+    ///
+    /// # Errors
+    ///
+    /// All contents together are too large for one file.
+    pub fn add(&mut self, embed: &Embed, content: Content) -> Result<(), FileError> {
+        match content {
+            Content::Picture(bytes) => {
+                self.bytes += bytes.len();
+                if let Ok(picture) = Picture::of(&bytes) {
+                    let own = Embed::Picture(picture.name.clone());
+                    self.pictures.insert(own.address(), (picture, bytes));
+                    self.charts.extend(matches!(embed, Embed::Chart { .. }).then(|| (embed.address(), own)));
+                }
+            }
+            Content::Cells(Excerpt { rows, is_cut }) => {
+                let lines = table(&rows);
+                self.bytes += lines.iter().map(String::len).sum::<usize>();
+                self.tables.insert(embed.address(), (lines, is_cut));
+            }
+        }
+        if self.bytes > CONTENT_BYTES_MAX { Err(too_much_content()) } else { Ok(()) }
+    }
+
+    /// Makes a file.
+    ///
+    /// # Errors
+    ///
+    /// The text, or the file with its pictures, is too large.
+    pub fn export(&self, format: Format) -> Result<TextFile, FileError> {
+        let mut losses = Losses::default();
+        let (bytes, ending) = match format {
+            Format::Markdown => return self.markdown(),
+            Format::Html => {
+                let source = self.expanded(&mut losses)?;
+                let body = to_html::body(&Pieces::of(&source, self, &mut losses), self)?;
+                (to_html::page(&escaped(&self.title), &body).into_bytes(), "html")
+            }
+            Format::Docx => {
+                let flow;
+                (flow, losses) = self.flow()?;
+                (docx::write(&flow, self, &self.title)?, "docx")
+            }
+        };
+        Ok(TextFile { bytes, name: self.file_name(ending), content_type: format.content_type(), losses })
+    }
+
+    /// Returns HTML for a clipboard. A text takes the plain form of such a copy.
+    ///
+    /// # Errors
+    ///
+    /// The text is too large.
+    pub fn for_clipboard(&self) -> Result<String, FileError> {
+        let losses = &mut Losses::default();
+        let body = to_html::body(&Pieces::of(&self.expanded(losses)?, self, losses), self)?;
+        Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
+    }
+
+    /// Returns the text as paragraphs and tables, and the parts that they do not keep.
+    ///
+    /// # Errors
+    ///
+    /// The text is too large.
+    pub fn flow(&self) -> Result<(Flow, Losses), FileError> {
+        let mut losses = Losses::default();
+        let source = self.expanded(&mut losses)?;
+        Ok((Flow::of(&Pieces::of(&source, self, &mut losses)), losses))
+    }
+
+    /// Returns a picture that a [`Flow`] names, with its file.
+    pub fn picture(&self, address: &str) -> Option<&(Picture, Vec<u8>)> {
+        self.pictures.get(address)
+    }
+
+    /// Returns a name for a file of this text.
+    pub fn file_name(&self, ending: &str) -> String {
+        let name = self.title.replace(['/', '\\'], "-");
+        format!("{}.{ending}", name.strip_suffix(".md").unwrap_or(&name))
+    }
+
+    fn has_embeds(&self) -> bool {
+        is_markdown(&self.title) && self.source.contains("![")
+    }
+
+    fn markdown(&self) -> Result<TextFile, FileError> {
+        let mut losses = Losses::default();
+        let source = if self.has_embeds() { self.with_tables(&mut losses)? } else { self.source.clone() };
+        if !is_markdown(&self.title) {
+            let (name, content_type) = (self.title.replace(['/', '\\'], "-"), "text/plain; charset=utf-8");
+            return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
+        }
+        let name = self.file_name("md");
+        if self.pictures.is_empty() {
+            let content_type = Format::Markdown.content_type();
+            return Ok(TextFile { bytes: source.into_bytes(), name, content_type, losses });
+        }
+        let pictures = self.pictures.iter().map(|(address, (_, bytes))| (address.clone(), &bytes[..]));
+        let bytes = zip([(name, source.as_bytes())].into_iter().chain(pictures))?;
+        Ok(TextFile { bytes, name: self.file_name("zip"), content_type: "application/zip", losses })
+    }
+
+    /// Returns Markdown that shows the text. Plain text and source code become a block of code.
+    fn expanded(&self, losses: &mut Losses) -> Result<String, FileError> {
+        check_length(&self.source)?;
+        if self.has_embeds() {
+            return self.with_tables(losses);
+        }
+        if is_markdown(&self.title) {
+            return Ok(self.source.clone());
+        }
+        let longest = self.source.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
+        let fence = "`".repeat(longest.max(2) + 1);
+        Ok(format!("{fence}\n{}\n{fence}", self.source.trim_end_matches('\n')))
+    }
+
+    /// Returns the source with tables for ranges, and pictures for charts. Counts the embeds that have no
+    /// content.
+    fn with_tables(&self, losses: &mut Losses) -> Result<String, FileError> {
+        let source = &self.source;
+        check_length(source)?;
+        let mut events = Parser::new_ext(source, OPTIONS).into_offset_iter();
+        let (mut out, mut copied, mut open) = (String::new(), 0, Vec::new());
+        while let Some((event, range)) = events.next() {
+            let embed = match event {
+                Event::Start(Tag::Image { dest_url, .. }) => Embed::of(&dest_url),
+                Event::Start(tag) => {
+                    open.push(tag.to_end());
+                    continue;
+                }
+                Event::End(_) => {
+                    open.pop();
+                    continue;
+                }
+                _ => continue,
+            };
+            let words = words_until_end(events.by_ref().map(|(event, _)| event));
+            let Some(embed) = embed else { continue };
+            let table = self.tables.get(&embed.address());
+            match (&embed, table.and_then(|lines| Some((lines, indent(&source[..range.start], &open)?)))) {
+                (Embed::Range { .. }, Some(((lines, is_cut), indent))) => {
+                    losses.add(Lost::CutRanges, (*is_cut).into());
+                    let (before, after) =
+                        (source[copied..range.start].trim_end_matches(' '), &source[range.end..]);
+                    let (gap, line) = (format!("\n{}\n{indent}", indent.trim_end()), format!("\n{indent}"));
+                    let begins_block = range.start == 0 || before.ends_with("\n\n");
+                    let ends_block = after.starts_with("\n\n") || after == "\n" || after.is_empty();
+                    let table = lines.join(&line);
+                    let (start, end) =
+                        (if begins_block { "" } else { &gap }, if ends_block { "" } else { &gap });
+                    out.extend([before, start, &table, end]);
+                    copied = range.end;
+                    check_length(&out)?;
+                }
+                (Embed::Range { .. }, None) => losses.add(Lost::Ranges, 1),
+                (Embed::Chart { .. }, _) if let Some(picture) = self.charts.get(&embed.address()) => {
+                    out.extend([&source[copied..range.start], &picture.markdown(&words)]);
+                    copied = range.end;
+                }
+                (Embed::Chart { .. }, _) => losses.add(Lost::Charts, 1),
+                (Embed::Picture(_), _) => {
+                    losses.add(Lost::Pictures, (!self.pictures.contains_key(&embed.address())).into());
+                }
+            }
+        }
+        out.push_str(&source[copied..]);
+        Ok(out)
+    }
+}
+
+fn check_length(source: &str) -> Result<(), FileError> {
+    let too_long = || FileError::TooLarge(format!("a text may have {} MB for this", SOURCE_BYTES_MAX >> 20));
+    if source.len() > SOURCE_BYTES_MAX { Err(too_long()) } else { Ok(()) }
+}
+
+/// Returns the start of the lines of a table that follows `before`, inside these open elements. Returns
+/// `None` if no table can stand there.
+fn indent(before: &str, open: &[TagEnd]) -> Option<String> {
+    /// Longest start of a line in quotes and lists, bytes.
+    const INDENT_BYTES_MAX: usize = 64;
+    if open == [TagEnd::Paragraph] {
+        return Some(String::new());
+    }
+    let is_block = |tag: &TagEnd| {
+        matches!(tag, TagEnd::Paragraph | TagEnd::BlockQuote(_) | TagEnd::List(_) | TagEnd::Item)
+    };
+    let marks: Vec<u8> = before.bytes().rev().take_while(|it| *it != b'\n').take(INDENT_BYTES_MAX).collect();
+    let only_marks =
+        marks.len() < INDENT_BYTES_MAX && marks.iter().all(|it| b"> \t-*+.)0123456789".contains(it));
+    let blanked = marks.iter().rev().map(|mark| if b">\t".contains(mark) { char::from(*mark) } else { ' ' });
+    (only_marks && open.iter().all(is_block)).then(|| blanked.collect())
+}
+
+/// Returns the lines of a table of Markdown. A column is aligned as its last filled cell is.
+fn table(rows: &[Vec<Cell>]) -> Vec<String> {
+    let columns = rows.iter().map(Vec::len).max().unwrap_or(0).max(1);
+    let line = |cells: &dyn Fn(usize) -> String| {
+        format!("| {} |", (0..columns).map(cells).collect::<Vec<_>>().join(" | "))
+    };
+    let written = |cell: &Cell| {
+        let letters = cell.text.trim().chars().map(|letter| if letter.is_control() { ' ' } else { letter });
+        let text: String = letters
+            .flat_map(|it| "\\`*_[]<&~|$".contains(it).then_some('\\').into_iter().chain([it]))
+            .collect();
+        if cell.bold && !text.is_empty() { format!("**{text}**") } else { text }
+    };
+    let row = |row: &[Cell]| line(&|column| row.get(column).map(written).unwrap_or_default());
+    let rule = line(&|column| {
+        let last = rows.iter().filter_map(|row| row.get(column)).rfind(|cell| !cell.text.is_empty());
+        match last.map(|cell| cell.align) {
+            Some(Align::Right) => "--:",
+            Some(Align::Center) => ":-:",
+            _ => "---",
+        }
+        .to_owned()
+    });
+    let head = row(rows.first().map_or(&[], Vec::as_slice));
+    [head, rule].into_iter().chain(rows.iter().skip(1).map(|it| row(it))).collect()
+}

@@ -1,0 +1,78 @@
+//! A text as HTML that any browser and any word processor opens. It loads nothing, and has no script.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use pulldown_cmark::Event;
+use pulldown_cmark::html::push_html;
+
+use super::pieces::{Heading, Piece, Pieces};
+use super::text::Text;
+use super::{CONTENT_BYTES_MAX, SOURCE_ATTRIBUTE, escaped, too_much_content};
+use crate::FileError;
+
+const STYLE: &str = "\
+body { max-width: 46rem; margin: 2rem auto; padding: 0 1rem; font: 17px/1.6 system-ui, sans-serif }
+pre, code { font-family: ui-monospace, monospace; font-size: .9em; white-space: pre-wrap }
+blockquote { margin-left: 0; padding-left: 1rem; border-left: 3px solid #ccc }
+table { border-collapse: collapse } th, td { padding: .3rem .8rem; border: 1px solid #ccc; text-align: left }
+img { max-width: 100% } li:has(> input) { list-style: none } nav p { margin-block: 0 }";
+
+/// Returns a whole page. Both parts are HTML.
+pub(super) fn page(title: &str, body: &str) -> String {
+    format!(
+        "<!doctype html>\n<html><head><meta charset=\"utf-8\">\
+         <meta name=\"viewport\" content=\"width=device-width\">\n\
+         <title>{title}</title>\n<style>\n{STYLE}\n</style></head>\n<body>\n{body}</body></html>\n"
+    )
+}
+
+/// Returns the content of a page, with the footnotes at its end.
+pub(super) fn body(pieces: &Pieces<'_>, text: &Text) -> Result<String, FileError> {
+    let shown = pieces.body.iter().chain(pieces.notes.iter().flatten()).filter_map(|piece| match piece {
+        Piece::Picture { address, .. } => Some(text.picture(address)?.1.len()),
+        _ => None,
+    });
+    if shown.sum::<usize>() > CONTENT_BYTES_MAX {
+        return Err(too_much_content());
+    }
+    let mut html = String::new();
+    let write = |part: &[Piece<'_>], html: &mut String| {
+        let events = part.iter().filter_map(|piece| {
+            let html = match piece {
+                Piece::Event(event) => return Some(event.clone()),
+                Piece::Contents => contents(&pieces.headings),
+                Piece::Note(at) => format!("<sup><a href=\"#note:{0}\">{0}</a></sup>", at + 1),
+                Piece::Math(math) => format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escaped(math)),
+                Piece::Picture { address, words } => {
+                    let (picture, bytes) = text.picture(address)?;
+                    let data = STANDARD.encode(bytes);
+                    format!(
+                        "<img src=\"data:{};base64,{data}\" alt=\"{}\">",
+                        picture.media_type,
+                        escaped(words)
+                    )
+                }
+            };
+            Some(Event::InlineHtml(html.into()))
+        });
+        push_html(html, events);
+    };
+    write(&pieces.body, &mut html);
+    if !pieces.notes.is_empty() {
+        html.push_str("<hr>\n<ol>\n");
+        for (number, note) in (1..).zip(&pieces.notes) {
+            html.push_str(&format!("<li id=\"note:{number}\">"));
+            write(note, &mut html);
+            html.push_str("</li>\n");
+        }
+        html.push_str("</ol>\n");
+    }
+    Ok(html)
+}
+
+fn contents(headings: &[Heading]) -> String {
+    let entry = |Heading { level, words, id }: &Heading| {
+        format!("<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n", level - 1, escaped(words))
+    };
+    format!("<nav {SOURCE_ATTRIBUTE}=\"[TOC]\">\n{}</nav>\n", headings.iter().map(entry).collect::<String>())
+}
