@@ -273,7 +273,20 @@ impl TextPage {
             return;
         };
         self.buffer.place_cursor(&self.buffer.iter_at_offset(head));
-        self.view.scroll_to_mark(&self.buffer.get_insert(), 0.0, true, 0.0, 0.4);
+        // Before the view has its size and its column, it knows no heights of lines.
+        self.view.add_tick_callback(|view, _| {
+            if view.height() == 0 || view.left_margin() == 0 {
+                return glib::ControlFlow::Continue;
+            }
+            // GTK measures all lines before this has its turn. A scroll between them would drift.
+            let view = view.downgrade();
+            glib::idle_add_local_once(move || {
+                if let Some(view) = view.upgrade() {
+                    view.scroll_to_mark(&view.buffer().get_insert(), 0.0, true, 0.0, 0.4);
+                }
+            });
+            glib::ControlFlow::Break
+        });
     }
 
     /// Returns the whole text.

@@ -6,6 +6,7 @@ const CSS: &str = "
 .text-tools { padding: 3px 4px; background-color: @view_bg_color; border-bottom: 1px solid @borders; }
 .text-tools button { min-height: 28px; min-width: 26px; padding: 0; }
 row .wrapping { margin: 6px 0; }
+row > box.header > box.title { min-width: 90px; }
 .tool-row > undershoot.left { background: linear-gradient(to right, alpha(@window_fg_color, 0.3), transparent 12px); }
 .tool-row > undershoot.right { background: linear-gradient(to left, alpha(@window_fg_color, 0.3), transparent 12px); }
 .comment-tools { padding: 10px; }
