@@ -97,9 +97,9 @@ async fn a_link_gives_its_role_on_every_service_until_it_is_revoked() {
     let mut cleo = Ws::with_doc(&second.address(), &by_link(&reads), cleo.into_doc()).await;
     cleo.sync().await;
 
-    // The writer becomes a reader, and goes on reading.
+    // The writer becomes a commenter, who edits no more than a reader, and goes on reading.
     let change = |link: &Value| format!("/links/notes?link={}", link["id"].as_str().unwrap());
-    assert_eq!(ask("PATCH", &change(&writes), Some(json!({ "role": "read" }))).json()["role"], "read");
+    assert_eq!(ask("PATCH", &change(&writes), Some(json!({ "role": "comment" }))).json()["role"], "comment");
     // The other service hears of it a moment later.
     while !matches!(Message::decode(&ben.hear().await.unwrap()), Ok(Message::Access(_))) {}
     let mut ana = Ws::join(&stage.address(), &format!("notes?token={admin}")).await;
@@ -294,8 +294,8 @@ async fn rights_hold_for_a_sheet_in_a_browser_too() {
         seen.contains("\"Ben\"") && !seen.contains("boss")
     })
     .await;
-    assert_eq!(ask("PATCH", &link_path, Some(json!({ "role": "read" }))).status, 200);
-    ben.wait("Ben may only read", |ben| ben.latest["write"] == json!(false)).await;
+    assert_eq!(ask("PATCH", &link_path, Some(json!({ "role": "comment" }))).status, 200);
+    ben.wait("Ben may only comment", |ben| ben.latest["write"] == json!(false)).await;
     ben.types("A1", "2").await;
     ana.types("B1", "3").await;
     ben.sees("B1", "3").await;

@@ -134,7 +134,6 @@ impl Comments {
                 .flap_position(gtk::PackType::End)
                 .reveal_flap(false)
                 .locked(true)
-                .modal(false)
                 .swipe_to_open(false)
                 .build();
             let (button, count): (gtk::ToggleButton, _) = (named(tr("Comments")), gtk::Label::new(None));
