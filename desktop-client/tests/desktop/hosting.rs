@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde_json::json;
 use shared::testing::guide::{Servers, commands};
-use shared::testing::{Script, TempFolder, wait};
+use shared::testing::{Process, Script, TempFolder, office, wait};
 
 use crate::desktop::{Screen, Window};
 
@@ -19,16 +19,9 @@ const OFFLINE: &str = "You are offline. Your edits are kept and will merge when 
 #[test]
 fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() {
     let Some(servers) = Servers::new(1) else { return };
-    let ([start], [invite]) = (commands("Start"), commands("Let people in"));
-    // `script` gives it a terminal.
-    let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
-    let first_link = wait::until_some("the first link is printed", || {
-        let log = service.log();
-        let link = log.split_inclusive('\n').find(|line| line.contains("/#") && line.ends_with('\n'));
-        link.map(|link| link.trim().replace("127.0.0.1", NAME))
-    });
-    let mut team = Team::new(servers.address(8080));
-    let text = team.works(&first_link, &servers.run(&invite));
+    let (_service, [anas_link, bens_link]) = start(&servers);
+    let mut team = Team::new(servers.address(8080), "hosting.mjs");
+    let text = team.works(&anas_link, &bens_link);
 
     let written = "Still Ana Cleo Ben offline";
     text.while_asleep(|| {
@@ -53,9 +46,60 @@ fn they_do_so_behind_nginx_under_a_path() {
     let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
     // The address without its last slash leads to the list too.
     let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
-    Team::new(servers.address(80)).works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
+    Team::new(servers.address(80), "hosting.mjs")
+        .works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
     let help = request(servers.address(80), "GET /docs/help", "", "");
     assert!(help.contains("ws://docs.example/docs/ws"), "{help}");
+}
+
+#[test]
+fn they_write_minutes_with_a_picture_and_live_cells_which_a_guest_reviews_and_libreoffice_opens() {
+    let Some(servers) = Servers::new(1) else { return };
+    let (_service, [ana, ben]) = start(&servers);
+    let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
+    let links = pages.ask("begin", json!({ "ana": ana, "ben": ben }));
+    let [list, id] = ["list", "id"].map(|name| links[name].as_str().expect("an address"));
+    let ben = screen.open(&["--server", list, id], "Ben");
+    ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
+    ben.presses(&["ctrl+End"]);
+    ben.clicks("Cells or chart of a sheet");
+    ben.wait_for("the filled cells", |sight| sight.entry("Cells").as_deref() == Some("Sheet1!A1:B1"));
+    ben.clicks("Insert");
+    pages.ask("seeCells", json!({}));
+
+    pages.ask("reviewOffline", json!({}));
+    ben.wait_says(OFFLINE);
+    ben.presses(&["ctrl+Home", "End"]);
+    ben.types(" of May");
+    pages.ask("comeBack", json!({}));
+    ben.clicks("Comments");
+    ben.wait_says("Replace with: Sunday");
+    ben.clicks("Accept");
+
+    let file = folder.path().join("minutes.docx");
+    assert_eq!(pages.ask("download", json!({ "file": file })), json!([]));
+    office::convert("fodt", &[&file], folder.path());
+    let read = std::fs::read_to_string(file.with_extension("fodt")).expect("the file of LibreOffice");
+    let mut rest = read.split_once("<office:body>").expect("a body").1;
+    let (table, picture) = ("<table:table ", "<draw:image");
+    for part in
+        ["<text:h ", "Minutes of May", "<text:list ", "Dates", table, "who", picture, table, "42", "Sunday"]
+    {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} in {rest}")).1;
+    }
+}
+
+/// Starts the service by the guide. Returns it with the links of its owner, and of somebody who may write.
+fn start(servers: &Servers) -> (Process, [String; 2]) {
+    let ([start], [invite]) = (commands("Start"), commands("Let people in"));
+    // `script` gives it a terminal.
+    let service = servers.serve(0, &format!("script --quiet --flush --command 'exec {start}' /dev/null"));
+    let first_link = wait::until_some("the first link is printed", || {
+        let log = service.log();
+        let link = log.split_inclusive('\n').find(|line| line.contains("/#") && line.ends_with('\n'));
+        link.map(|link| link.trim().replace("127.0.0.1", NAME))
+    });
+    (service, [first_link, servers.run(&invite)])
 }
 
 /// Sends a request such as `GET /help`. Returns the answer, which must be a success.
@@ -75,15 +119,15 @@ fn request(address: SocketAddr, what: &str, token: &str, body: &str) -> String {
 struct Team {
     pages: Script,
     screen: Screen,
-    _folder: TempFolder,
+    folder: TempFolder,
 }
 
 impl Team {
-    fn new(service: SocketAddr) -> Team {
+    fn new(service: SocketAddr, script: &str) -> Team {
         let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
-        let pages = Script::run(&scripts, &["hosting.mjs", &service.to_string()], "");
+        let pages = Script::run(&scripts, &[script, &service.to_string()], "");
         let folder = TempFolder::new("team");
-        Team { pages, screen: Screen::new(folder.path()).knowing(NAME), _folder: folder }
+        Team { pages, screen: Screen::new(folder.path()).knowing(NAME), folder }
     }
 
     /// The whole story. Ana may do everything, and Ben may write in all documents. Returns his window on the

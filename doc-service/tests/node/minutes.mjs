@@ -1,0 +1,137 @@
+// Ana at a desktop and Cleo on a phone write the minutes of a meeting, and Gus reviews them as a guest. A test
+// controls them: see `chromium.mjs`.
+//
+//   node minutes.mjs HOST:PORT
+
+import assert from 'node:assert/strict'
+import { cell, goTo } from './cells.mjs'
+import { accessible, clipboard, faults, line, person, saved, serve, text, until, withClipboard } from './chromium.mjs'
+
+const [ana, gus] = await Promise.all([person('Ana'), person('Gus')])
+const cleo = await person('Cleo', { viewport: { width: 390, height: 780 }, hasTouch: true, isMobile: true })
+const sheet = await ana.context().newPage()
+
+const editor = page => page.locator('.cm-content')
+const button = (page, name) => page.getByRole('button', { name, exact: true })
+const has = (page, words) => until(`the text has ${words}`, async () => (await text(page)).includes(words) || await text(page))
+
+/** The line has a port of its own. */
+const onLine = link => Object.assign(new URL(link), { port: line.port }).href
+
+async function press (page, ...keys) {
+  await editor(page).focus()
+  for (const key of keys) await page.keyboard.press(key)
+}
+
+async function fill (name, content) {
+  await cell(sheet, name).click()
+  await goTo(sheet, name)
+  await sheet.keyboard.type(`${content}\n`)
+  await saved(sheet)
+}
+
+/** Returns a new link to Ana's text. */
+async function share (role) {
+  const before = await clipboard()
+  await button(ana, 'Share').click()
+  await ana.getByRole('combobox', { name: 'Whoever has the link' }).selectOption(role)
+  await button(ana, 'Make a link').click()
+  await button(ana, 'Copy').click()
+  await until('the link is on the clipboard', async () => await clipboard() !== before)
+  await ana.keyboard.press('Escape')
+  return await clipboard()
+}
+
+/** With a folder in `RUSTIDOCS_PICTURES`, takes a light and a dark picture. */
+async function look (page, name) {
+  for (const colorScheme of process.env.RUSTIDOCS_PICTURES === undefined ? [] : ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme })
+    await page.screenshot({ path: `${process.env.RUSTIDOCS_PICTURES}/${name}-${colorScheme}.png` })
+  }
+}
+
+await serve({
+  /** Ana writes a table, and adds a picture. Returns the addresses for Ben's window. */
+  async begin (links) {
+    await ana.goto(onLine(links.ana))
+    await button(ana, 'Sign in').click()
+    await button(ana, 'New text').waitFor()
+    await sheet.goto(ana.url())
+    await button(sheet, 'New sheet').click()
+    await fill('A1', 'paint\t41')
+    await button(ana, 'New text').click()
+    await editor(ana).click()
+    await ana.keyboard.type('# Minutes\n\n- Costs\nDates')
+    await button(ana, 'Table').click()
+    await ana.keyboard.type('who\twhat')
+    await press(ana, 'Control+End', 'Enter', 'Enter')
+
+    await withClipboard(async () => {
+      const canvas = new OffscreenCanvas(240, 60)
+      Object.assign(canvas.getContext('2d'), { fillStyle: 'teal' }).fillRect(0, 0, 240, 60)
+      await navigator.clipboard.write([new ClipboardItem({ 'image/png': await canvas.convertToBlob() })])
+    })
+    await press(ana, 'Control+v')
+    await editor(ana).getByRole('img', { name: 'Picture' }).waitFor()
+
+    await press(ana, 'Control+a')
+    const [before, chooser] = [await text(ana), ana.waitForEvent('filechooser')]
+    await button(ana, 'Picture').click()
+    await (await chooser).setFiles({ name: 'large.png', mimeType: 'image/png', buffer: Buffer.alloc(11 << 20) })
+    await ana.getByText('This picture is too large').waitFor()
+    assert.equal(await editor(ana).evaluate(({ cmTile }) => cmTile.root.view.state.selection.main.to), before.length)
+    assert.equal(await text(ana), before)
+    await press(ana, 'Control+End')
+    await cleo.goto(await share('write'))
+    await gus.goto(await share('comment'))
+    return { list: onLine(links.ben), id: ana.url().split('/').at(-1) }
+  },
+
+  /** Ben has inserted the cells. They follow the sheet, but only for those who may see it. */
+  async seeCells () {
+    await editor(ana).getByRole('cell', { name: '41' }).waitFor()
+    await fill('B1', '=6*7')
+    await ana.bringToFront()
+    await editor(ana).getByRole('cell', { name: '42' }).waitFor()
+    await editor(cleo).getByRole('img', { name: 'Picture' }).waitFor()
+    await editor(cleo).getByText('This comes from a sheet that you may not see.').waitFor()
+    await press(cleo, 'Control+End')
+    await cleo.keyboard.type('We meet on Monday')
+    await has(gus, 'Monday')
+    await accessible(ana)
+    await Promise.all([look(ana, 'minutes'), look(cleo, 'minutes-phone')])
+  },
+
+  /** Nothing arrives any more. Gus comments and suggests meanwhile. */
+  async reviewOffline () {
+    await button(gus, 'Comments').click()
+    await button(gus, 'Suggest').waitFor()
+    line.silence()
+    for (const [keys, action, words] of [
+      [['Control+Home', 'Shift+End'], 'New comment', 'Of which day?'],
+      [['Control+End', 'Control+Shift+ArrowLeft'], 'Suggest', 'Sunday']
+    ]) {
+      await press(gus, ...keys)
+      await button(gus, action).click()
+      await gus.keyboard.type(words)
+      await gus.keyboard.press('Control+Enter')
+    }
+    await gus.getByText('Not sent yet').nth(1).waitFor()
+    await look(gus, 'minutes-offline')
+  },
+
+  comeBack: () => line.restore(),
+
+  /** Ana saves the text for Word when all is merged. */
+  async download ({ file }) {
+    for (const page of [ana, cleo, gus]) for (const words of ['Minutes of May', 'Sunday']) await has(page, words)
+    await button(ana, 'Comments').click()
+    await ana.getByText('Of which day?').waitFor()
+    await look(ana, 'minutes-comments')
+    await button(ana, 'More about this document').click()
+    const download = ana.waitForEvent('download')
+    await ana.getByRole('menuitem', { name: 'Download as Word' }).click()
+    await (await download).saveAs(file)
+    return faults
+  }
+})
