@@ -127,6 +127,11 @@ async fn write(
     let text = gather(handle, title, source, async |_| true).await?;
     let file = in_background(move || text.export(format)).await?.map_err(sentence)?;
     let Some(path) = place(&file.name, &file.losses).await else { return Ok(()) };
+    if file.name.ends_with(".zip")
+        && path.extension().is_none_or(|ending| !ending.eq_ignore_ascii_case("zip"))
+    {
+        return Err(tr("Markdown with pictures is a zip file. Its name must end with .zip.").to_owned());
+    }
     in_background(move || fs::write(&path, file.bytes)).await?.map_err(|error| error.to_string())
 }
 

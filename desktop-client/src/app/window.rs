@@ -98,7 +98,8 @@ impl Window {
         let other_roots = OtherRootsBanner::new(root, move || remove.emit(AppMsg::RemoveOtherRoots));
         content.append(other_roots.widget());
         let notices = sender.input_sender().clone();
-        let comments = Comments::new(&stack, move |words| notices.emit(AppMsg::Notice(words)));
+        let comments =
+            Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
         header.pack_end(&if_room(comments.button()));
         content.append(comments.widget());
         content.append(status.widget());

@@ -112,21 +112,18 @@ async fn offer(panel: &Rc<Panel<Parts>>) -> Outcome {
     Ok(())
 }
 
+/// No title goes into the text, because its readers may have no right to the sheet.
 async fn insert(panel: &Rc<Panel<Parts>>) -> Outcome {
     let (parts, Some(sheet)) = (&panel.parts, chosen(&panel.parts)) else { return Ok(()) };
     let chart = (parts.part.selected() as usize).checked_sub(1).and_then(|at| {
-        parts
-            .charts
-            .borrow()
-            .get(at)
-            .and_then(|chart| Some(Embed::of(&chart.address)?.markdown(&chart.title)))
+        parts.charts.borrow().get(at).and_then(|chart| Some(Embed::of(&chart.address)?.markdown(tr("Chart"))))
     });
     let block = match chart {
         Some(chart) => chart,
         None if parts.cells.text().trim().is_empty() => return Ok(()),
         None => {
             let range = excerpt(panel, &sheet.id, parts.cells.text().trim()).await?.lasting_range;
-            Embed::Range { document: sheet.id, range }.markdown(&sheet.title)
+            Embed::Range { document: sheet.id, range }.markdown(tr("Cells"))
         }
     };
     panel.window.close();

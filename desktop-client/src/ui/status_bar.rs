@@ -1,8 +1,12 @@
 //! The line at the bottom: the state of saving, and a few words about the document.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use gtk::prelude::*;
 use relm4::gtk;
 
+use crate::i18n::trn;
 use crate::session::status::{Severity, Status};
 
 /// The status bar.
@@ -12,6 +16,8 @@ pub struct StatusBar {
     icon: gtk::Image,
     saved: gtk::Label,
     summary: gtk::Label,
+    /// The state that is shown, and the number of comments that wait.
+    shown: Rc<RefCell<(Status, usize)>>,
 }
 
 impl StatusBar {
@@ -30,7 +36,7 @@ impl StatusBar {
         root.append(&icon);
         root.append(&saved);
         root.append(&summary);
-        StatusBar { root, icon, saved, summary }
+        StatusBar { root, icon, saved, summary, shown: Rc::default() }
     }
 
     /// The widget.
@@ -40,11 +46,28 @@ impl StatusBar {
 
     /// Shows the state of the connection and of saving.
     pub fn show(&self, status: &Status) {
-        let label = status.label();
+        self.shown.borrow_mut().0 = status.clone();
+        self.draw();
+    }
+
+    /// Takes the number of the person's comments that the service has not saved.
+    pub fn count_comments(&self, unsent: usize) {
+        self.shown.borrow_mut().1 = unsent;
+        self.draw();
+    }
+
+    fn draw(&self) {
+        let (status, count) = &*self.shown.borrow();
+        let (label, severity) = match status.severity() {
+            Severity::Calm if *count > 0 => {
+                (trn!("{count} comment not sent", "{count} comments not sent", *count, count), Severity::Busy)
+            }
+            severity => (status.label(), severity),
+        };
         if self.saved.label() != label {
             self.saved.set_label(&label);
         }
-        let (icon, class) = match status.severity() {
+        let (icon, class) = match severity {
             Severity::Calm => ("emblem-ok-symbolic", "dim-label"),
             Severity::Busy => ("emblem-synchronizing-symbolic", "dim-label"),
             Severity::Concern => ("network-offline-symbolic", "concern"),

@@ -58,12 +58,13 @@ await serve({
     await button(ana, 'New text').waitFor()
     await sheet.goto(ana.url())
     await button(sheet, 'New sheet').click()
-    await fill('A1', 'paint\t41')
+    await fill('A1', 'paint')
+    await fill('B1', '41')
     await button(ana, 'New text').click()
     await editor(ana).click()
     await ana.keyboard.type('# Minutes\n\n- Costs\nDates')
     await button(ana, 'Table').click()
-    await ana.keyboard.type('who\twhat')
+    await ana.keyboard.type('who')
     await press(ana, 'Control+End', 'Enter', 'Enter')
 
     await withClipboard(async () => {
@@ -120,7 +121,11 @@ await serve({
     await look(gus, 'minutes-offline')
   },
 
-  comeBack: () => line.restore(),
+  async comeBack () {
+    line.restore()
+    // The browser may try a connection of before, which stays silent.
+    await gus.getByText('Not sent yet').first().waitFor({ state: 'detached', timeout: 45_000 })
+  },
 
   /** Ana saves the text for Word when all is merged. */
   async download ({ file }) {

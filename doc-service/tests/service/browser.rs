@@ -37,6 +37,7 @@ fn people_write_together_in_the_browser() {
     let replaced = ask("replace", json!({ "words": "paint", "by": "colour" }));
     assert!(replaced.as_str().unwrap().contains("Buy *colour*"), "{replaced}");
     let bytes = ask("firstLoad", json!({ "document": id })).as_u64().unwrap();
+    println!("the first visit transfers {bytes} bytes");
     assert!(bytes <= FIRST_LOAD_BYTES_MAX, "the first visit transfers {bytes} bytes");
     ask("renameAndDelete", json!({}));
     ask("keepNothing", json!({}));

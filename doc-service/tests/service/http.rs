@@ -222,7 +222,7 @@ async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() 
         ("GET /documents/budget?sheet=Sheet1", "csv and tsv"),
         ("PATCH /documents/budget?title=New", "title"),
         ("DELETE /documents/budget?link=1", "link"),
-        ("POST /files?name=Budget", "name"),
+        ("POST /files?titel=Budget", "titel"),
         ("POST /files?preview=perhaps", "perhaps"),
         ("POST /files?encoding=klingon", "klingon"),
         ("POST /files?decimal=x", "decimal"),

@@ -97,7 +97,6 @@ fn bad_tokens(revoked: &str) -> Vec<(&'static str, String, &'static str)> {
         ("for another program", with("aud", json!("shop")), "aud"),
         ("no role", token(json!({ "everything": true })), "role"),
         ("an unknown role", with("role", json!("owner")), "role"),
-        ("a role that is not there yet", with("role", json!("comment")), "role"),
         ("for nothing", token(json!({ "role": "admin" })), "exactly one"),
         ("for two things", with("document", json!("notes")), "exactly one"),
         ("everything: false", with("everything", json!(false)), "everything"),

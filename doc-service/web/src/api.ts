@@ -74,6 +74,16 @@ interface Options {
   document?: string
   token?: string | null
   wait?: number
+  /** True if the caller sends it again by itself: see `abortPolls`. */
+  isPoll?: boolean
+}
+
+/** The requests under way that their callers send again. */
+const polls = new Set<AbortController>()
+
+/** Ends these requests when the service is back. On a line that went silent, they would wait for their whole time. */
+export function abortPolls(): void {
+  for (const poll of polls) poll.abort()
 }
 
 /** A whole answer. */
@@ -87,9 +97,9 @@ interface Answer {
 export async function request<T>(
   method: string,
   path: string,
-  { body, document, token = tokenFor(document), wait = method === 'GET' ? WAIT_MS.read : WAIT_MS.change }: Options = {},
+  { body, document, isPoll, token = tokenFor(document), wait = method === 'GET' ? WAIT_MS.read : WAIT_MS.change }: Options = {},
 ): Promise<T> {
-  return await json<T>(await send(method, path, body, token, wait))
+  return await json<T>(await send(method, path, body, token, wait, { isPoll }))
 }
 
 /** Reads a document as text. */
@@ -99,7 +109,7 @@ export async function requestText(path: string, document: string): Promise<strin
 
 /** Reads a picture, or a small part of a document. The browser may keep it, if the service allows that. */
 export async function requestBlob(path: string, document: string): Promise<Blob> {
-  return (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work, 'default')).content
+  return (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work, { cache: 'default', isPoll: true })).content
 }
 
 /** Sends a file. Returns the JSON of the answer. */
@@ -122,21 +132,22 @@ async function send(
   body: unknown,
   token: string | null,
   wait: number,
-  cache: RequestCache = 'no-store',
+  { cache = 'no-store', isPoll = false }: { cache?: RequestCache; isPoll?: boolean } = {},
 ): Promise<Answer> {
   const headers: Record<string, string> = {}
   if (token !== null && token !== SESSION) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
   if (body !== undefined) headers['content-type'] = isFile ? 'application/octet-stream' : 'application/json'
   const sent = isFile ? body : body === undefined ? null : JSON.stringify(body)
-  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache }, wait)
+  const answer = await exchange(ROOT + path, { method, headers, body: sent, cache }, wait, isPoll)
   if (answer.status < 300) return answer
   throw new RequestError(answer.status, await reason(answer))
 }
 
 /** Reads a whole answer. Once it has begun, it may take as long as bytes keep coming. */
-async function exchange(address: string, options: RequestInit, wait: number): Promise<Answer> {
+async function exchange(address: string, options: RequestInit, wait: number, isPoll: boolean): Promise<Answer> {
   const stop = new AbortController()
+  if (isPoll) polls.add(stop)
   let timer = setTimeout(() => stop.abort(), wait)
   try {
     const { status, headers, body } = await fetch(address, { ...options, signal: stop.signal })
@@ -154,6 +165,7 @@ async function exchange(address: string, options: RequestInit, wait: number): Pr
     throw new RequestError(0, messages.unreachable)
   } finally {
     clearTimeout(timer)
+    polls.delete(stop)
   }
 }
 

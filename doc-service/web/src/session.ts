@@ -20,6 +20,8 @@ export interface Status {
   connection: 'connecting' | 'online' | 'offline' | 'ended'
   /** Number of this page's changes that are not *saved* (on disk and on a replica) yet. */
   unsaved: number
+  /** Number of this person's comments that the service has not saved. */
+  unsent?: number
   /** True if this browser keeps the unsaved changes when the tab is closed. */
   kept: boolean
   /** The reason for `ended`, as a sentence. Also for `offline`, if the service has no place now. */

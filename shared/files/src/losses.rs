@@ -88,7 +88,9 @@ pub enum Lost {
     CutRanges,
     /// Links from one note to another. Their source stays.
     NoteLinks,
-    /// Files in an archive that are neither notes nor their pictures.
+    /// Cells of a table in a text for which its head has no column.
+    Cells,
+    /// Files in an archive that are hidden, or neither notes nor their pictures.
     Files,
 }
 
@@ -130,6 +132,10 @@ impl Lost {
     fn forms(self) -> (&'static str, &'static str) {
         let uncounted = |words| (words, words);
         match self {
+            Lost::Cells => msgid_plural(
+                "{count} cell beyond the head of its table",
+                "{count} cells beyond the head of their table",
+            ),
             Lost::Charts => msgid_plural("{count} chart", "{count} charts"),
             Lost::Pictures => msgid_plural("{count} picture", "{count} pictures"),
             Lost::Notes => msgid_plural("{count} note", "{count} notes"),

@@ -129,6 +129,13 @@ fn html_of_browsers_and_word_processors_becomes_markdown() {
             "<ol><li value=3><b>Note:</b>tea<a href='#sdfootnote1sym'><sup>1</sup></a></ol>",
             "3. **Note**:tea¹\n",
         ),
+        (
+            "<p>10<sup>6</sup> 2<sup>k</sup> 1<sup>st</sup> H<span style='vertical-align:sub'>2</span>",
+            "10⁶ 2^(k) 1st H₂\n",
+        ),
+        ("<math><mfrac><mn>1</mn><mn>2</mn></mfrac></math>", "(1)/(2)\n"),
+        ("これは<b>「重要」</b>です b<b>(c)</b>d", "これは「**重要**」です b(**c**)d\n"),
+        ("<ol reversed><li>two<li>one</ol>", "- 2\\. two\n- 1\\. one\n"),
         ("<table><tr><td><h1>Only layout</h1></table>", "# Only layout\n"),
         ("<math><annotation encoding='application/x-tex'>a_1</annotation></math>", "$a_1$\n"),
     ] {
@@ -138,6 +145,18 @@ fn html_of_browsers_and_word_processors_becomes_markdown() {
         pasted(&format!("<p>a <img alt=dot src='data:image/png;base64,{PIXEL}'>")),
         Some(format!("a ![dot]({})\n", pixel().1))
     );
+}
+
+#[test]
+fn a_cell_that_a_file_drops_is_told() {
+    let lost = |row| {
+        Text::new("", format!("|a|b|\n|-|-|\n{row}\n"))
+            .export(Format::Html)
+            .unwrap()
+            .losses
+            .count(Lost::Cells)
+    };
+    assert_eq!(["|1|2|", "|1|", "1|2", "|1|2| |", "|1|2|3|4|"].map(lost), [0, 0, 0, 0, 2]);
 }
 
 #[test]
@@ -178,7 +197,7 @@ fn an_archive_gives_its_notes_with_their_folders_and_pictures() {
     let notes: Vec<_> =
         read.notes.iter().map(|it| (&*it.folder, &*it.title, &*it.text, it.pictures.len())).collect();
     assert_eq!(notes, [("Notes/2026", "May", &*may, 1), ("Notes", "log.txt", "Größe und Maße", 0)]);
-    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "note_links": 1, "files": 1 }));
+    assert_eq!(codes(&read.losses), json!({ "pictures": 1, "note_links": 1, "files": 2 }));
 }
 
 #[test]

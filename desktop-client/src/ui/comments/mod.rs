@@ -23,6 +23,7 @@ use super::named::named;
 use crate::i18n::{tr, trn};
 use crate::session::comments::CommentStore;
 use crate::session::status::{Connection, Status};
+use crate::ui::status_bar::StatusBar;
 
 mod card;
 mod composer;
@@ -91,7 +92,10 @@ pub struct Comments {
     calm: RefCell<Option<glib::SourceId>>,
     /// `Some` while requests are under way. True if another round must follow at once.
     syncing: Cell<Option<bool>>,
+    /// The work that sends these requests.
+    requests: Cell<Option<glib::JoinHandle<()>>>,
     notify: Box<dyn Fn(String)>,
+    status_bar: StatusBar,
 }
 
 struct Open {
@@ -107,7 +111,11 @@ struct Open {
 
 impl Comments {
     /// Puts the panel beside the pages. `notify` tells the person something.
-    pub fn new(pages: &impl IsA<gtk::Widget>, notify: impl Fn(String) + 'static) -> Rc<Comments> {
+    pub fn new(
+        pages: &impl IsA<gtk::Widget>,
+        status_bar: StatusBar,
+        notify: impl Fn(String) + 'static,
+    ) -> Rc<Comments> {
         let comments = Rc::new_cyclic(|this: &Weak<Comments>| {
             let this = this.clone();
             // The widget that asks may be removed in the answer.
@@ -144,9 +152,23 @@ impl Comments {
             button.set_child(Some(&face));
             button.set_focus_on_click(false);
             flap.bind_property("reveal-flap", &button, "active").bidirectional().sync_create().build();
-            let (store, open, name, calm, syncing) = Default::default();
+            let (store, open, name, calm, syncing, requests) = Default::default();
             let notify = Box::new(notify);
-            Comments { flap, button, count, list, composer, store, open, name, calm, syncing, notify }
+            Comments {
+                flap,
+                button,
+                count,
+                list,
+                composer,
+                store,
+                open,
+                name,
+                calm,
+                syncing,
+                requests,
+                notify,
+                status_bar,
+            }
         });
         let this = Rc::downgrade(&comments);
         comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.toggled()));
@@ -186,6 +208,7 @@ impl Comments {
     /// Lets go of the document.
     pub fn close(&self) {
         self.open.take();
+        self.status_bar.count_comments(0);
         self.button.set_visible(false);
         self.flap.set_reveal_flap(false);
     }
@@ -193,6 +216,11 @@ impl Comments {
     /// Takes the person's right, and the state of the connection.
     pub fn set_status(self: &Rc<Self>, status: &Status) {
         let old = self.open.borrow_mut().as_mut().map(|it| std::mem::replace(&mut it.status, status.clone()));
+        if old.as_ref().is_some_and(|old| old.connection != status.connection) {
+            // A request on a line that went silent would wait for its whole deadline.
+            self.requests.take().inspect(glib::JoinHandle::abort);
+            self.syncing.set(None);
+        }
         if old.is_some_and(|old| old.connection != status.connection || old.access != status.access) {
             self.draw();
             self.sync();
@@ -313,6 +341,7 @@ impl Comments {
         if std::mem::replace(&mut open.at_caret, at_caret.clone()) != at_caret {
             self.list.set_active(at_caret);
         }
+        self.status_bar.count_comments(store.unsent(&open.id).len());
         self.count.set_label(&count.to_string());
         self.count.set_visible(count > 0);
         self.count.set_css_classes(if marked.iter().any(|it| it.for_me) { &["accent"] } else { &[] });
@@ -343,13 +372,13 @@ impl Comments {
             return;
         }
         let this = Rc::clone(self);
-        relm4::spawn_local(async move {
+        self.requests.set(Some(relm4::spawn_local(async move {
             while this.syncing.replace(Some(false)) == Some(true) {
                 this.send(&store).await;
                 this.read(&store).await;
             }
             this.syncing.set(None);
-        });
+        })));
     }
 
     async fn send(&self, store: &Rc<CommentStore>) {

@@ -179,6 +179,7 @@ export class Comments {
 
   private draw(): void {
     const commands = unsent(this.info.id)
+    this.me.report({ unsent: commands.length })
     const waiting = commands.filter(({ refusal }) => refusal === undefined)
     const threads = withUnsent(this.threads.saved, waiting)
     const open = threads.filter(FILTERS.open)

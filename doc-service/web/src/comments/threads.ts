@@ -76,7 +76,8 @@ export class Threads {
     const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, known: this.revision })
     const { revision, threads } = await request<{ revision: string; threads?: Thread[] }>('GET', `${commentsPath(id)}?${query}`, {
       document: id,
-      wait: WAIT_MS.work,
+      wait: kind === 'sheet' ? WAIT_MS.work : WAIT_MS.read,
+      isPoll: true,
     })
     this.revision = revision
     if (threads === undefined) return

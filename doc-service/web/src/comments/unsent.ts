@@ -2,7 +2,7 @@
 // It has an id, so the service carries it out once, also if two tabs send it.
 
 import { documentPath } from '../address'
-import { isAway, type RequestError, request, WAIT_MS } from '../api'
+import { isAway, type RequestError, request } from '../api'
 import { randomId } from '../random'
 import { keep, recallAll } from '../storage'
 import type { Action, Thread } from './thread'
@@ -57,11 +57,7 @@ export async function sendUnsent(done: (sent: Unsent, saved?: { thread: Thread |
   for (const next of unsent().filter(it => it.refusal === undefined)) {
     const { document, command: body } = next
     try {
-      const saved = await request<{ thread: Thread | null }>('POST', commentsPath(document), {
-        body,
-        document,
-        wait: WAIT_MS.work,
-      })
+      const saved = await request<{ thread: Thread | null }>('POST', commentsPath(document), { body, document, isPoll: true })
       discard(next)
       done(next, saved)
     } catch (error) {

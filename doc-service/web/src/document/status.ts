@@ -1,5 +1,6 @@
 // The state of a document in words: a line at the bottom, and a banner if something is not as usual.
 
+import { abortPolls } from '../api'
 import { messages } from '../messages'
 import type { Status } from '../session'
 import { fill, h, say } from '../ui/dom'
@@ -21,6 +22,7 @@ export function label(status: Status, progress: Progress): [string, IconName] {
     case 'connecting':
       return [unsaved > 0 ? notSaved : messages.connecting, 'saving']
     case 'online':
+      if (progress === 'settled' && status.unsent) return [messages.comments.notSent(status.unsent), 'saving']
       if (progress === 'settled') return [messages.allSaved, 'saved']
       return [progress === 'late' ? notSaved : messages.saving, 'saving']
   }
@@ -51,6 +53,7 @@ export class StatusLine {
   /** Says only what matters: a typist does not want to hear "Saving" at every pause. */
   private readonly spoken = h('span', { class: 'unseen', role: 'status' })
   private timer: ReturnType<typeof setTimeout> | undefined
+  private wasOffline = false
   private shownIcon: IconName | null = null
 
   constructor() {
@@ -61,6 +64,8 @@ export class StatusLine {
   /** Takes a change of the state. */
   report(change: Partial<Status>): void {
     this.status = { ...this.status, ...change }
+    if (change.connection === 'online' && this.wasOffline) abortPolls()
+    if (change.connection === 'online' || change.connection === 'offline') this.wasOffline = change.connection === 'offline'
     if (change.unsaved !== undefined) this.saving.record(change.unsaved, performance.now())
     this.show()
     this.changed(this.status)

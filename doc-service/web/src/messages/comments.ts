@@ -24,6 +24,7 @@ export const en = {
   guest: (name: string) => `${name} (guest)`,
   send: 'Send',
   unsent: 'Not sent yet',
+  notSent: (count: number) => `${count} ${count === 1 ? 'comment' : 'comments'} not sent`,
   refused: (why: string) => `A comment was not saved. ${why}`,
   discard: 'Discard',
   closed: {
@@ -67,6 +68,7 @@ export const es: typeof en = {
   guest: name => `${name} (con enlace)`,
   send: 'Enviar',
   unsent: 'Aún sin enviar',
+  notSent: count => `${count} ${count === 1 ? 'comentario' : 'comentarios'} sin enviar`,
   refused: why => `Un comentario no se ha guardado. ${why}`,
   discard: 'Descartar',
   closed: {

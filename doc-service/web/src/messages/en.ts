@@ -377,6 +377,7 @@ export const en = {
     decimals: { point: 'Point: 1.5', comma: 'Comma: 1,5' },
     /** By the codes of `shared/files/src/losses.rs`. */
     parts: {
+      cells: (count: number) => counted(count, 'cell beyond the head of its table', 'cells beyond the head of their table'),
       charts: (count: number) => counted(count, 'chart', 'charts'),
       pictures: (count: number) => counted(count, 'picture', 'pictures'),
       notes: (count: number) => counted(count, 'note', 'notes'),

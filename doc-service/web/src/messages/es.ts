@@ -388,6 +388,7 @@ export const es: Messages = {
     decimal: 'Signo decimal',
     decimals: { point: 'Punto: 1.5', comma: 'Coma: 1,5' },
     parts: {
+      cells: count => counted(count, 'celda fuera de la cabecera de su tabla', 'celdas fuera de la cabecera de su tabla'),
       charts: count => counted(count, 'gráfico', 'gráficos'),
       pictures: count => counted(count, 'imagen', 'imágenes'),
       notes: count => counted(count, 'nota', 'notas'),

@@ -20,6 +20,7 @@ export const en = {
   sheet: 'Sheet',
   show: 'Show',
   cells: 'Cells',
+  chart: 'Chart',
   insert: 'Insert',
   backToText: 'Back to the text',
 }
@@ -44,6 +45,7 @@ export const es: typeof en = {
   sheet: 'Hoja',
   show: 'Mostrar',
   cells: 'Celdas',
+  chart: 'Gráfico',
   insert: 'Insertar',
   backToText: 'Volver al texto',
 }

@@ -42,13 +42,13 @@ export function ask(): Promise<string> {
   }
   let block = ''
   const run = async (): Promise<void> => {
-    const title = (list: HTMLSelectElement): string => list.selectedOptions[0]?.text ?? ''
-    if (part.value !== '') block = markdownOf(part.value, title(part))
+    // No title goes into the text, because its readers may have no right to the sheet.
+    if (part.value !== '') block = markdownOf(part.value, words.chart)
     else {
       const { lasting_range } = await read<Excerpt>(sheet.value, `excerpts/${encoded(cells.value.trim())}`).catch(error => {
         throw error.status === 404 ? new Error(words.noCells) : error
       })
-      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${encoded(lasting_range)}`, title(sheet))
+      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${encoded(lasting_range)}`, words.cells)
     }
   }
   const fields = [

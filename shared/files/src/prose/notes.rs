@@ -122,6 +122,10 @@ impl<'f> Reader<'f> {
         let is_hidden = |path: &str| path.split('/').any(|step| step.starts_with('.') || step == "__MACOSX");
         self.paths =
             archive.paths("").into_iter().filter(|it| !it.ends_with('/') && !is_hidden(it)).collect();
+        let is_skipped_note = |path: &&String| {
+            is_hidden(path) && !path.contains("__MACOSX") && NOTES.contains(&&*split(path).1)
+        };
+        self.read.losses.add(Lost::Files, archive.paths("").iter().filter(is_skipped_note).count());
         self.archive = Some(archive);
         let notes: Vec<_> = self.paths.iter().filter(|it| NOTES.contains(&&*split(it).1)).cloned().collect();
         if notes.len() > NOTES_MAX {

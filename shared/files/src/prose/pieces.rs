@@ -54,7 +54,7 @@ impl<'a> Pieces<'a> {
         let mut pieces = Pieces { notes: vec![Vec::new(); numbers.len()], ..Pieces::default() };
         let mut events = Parser::new_ext(source, OPTIONS).into_offset_iter();
         let (mut note, mut is_in_link, mut is_link_kept, mut has_contents) = (None, false, false, false);
-        let (mut defined, mut label) = (BTreeSet::new(), None);
+        let (mut defined, mut label, mut cell_end) = (BTreeSet::new(), None, 0);
         while let Some((event, range)) = events.next() {
             let (written, out) =
                 (&source[range.clone()], note.map_or(&mut pieces.body, |at: usize| &mut pieces.notes[at]));
@@ -106,6 +106,16 @@ impl<'a> Pieces<'a> {
                     is_in_link = false;
                     out.extend(is_link_kept.then_some(Piece::Event(event)));
                     continue;
+                }
+                Event::End(TagEnd::TableCell) => {
+                    cell_end = range.end;
+                    event
+                }
+                // Markdown drops the cells for which the head has no column.
+                Event::End(TagEnd::TableRow) => {
+                    let rest = source.get(cell_end..range.end).unwrap_or_default();
+                    losses.add(Lost::Cells, rest.split('|').filter(|cell| !cell.trim().is_empty()).count());
+                    event
                 }
                 Event::Start(Tag::HtmlBlock) => Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)),
                 Event::End(TagEnd::HtmlBlock) => Event::End(TagEnd::CodeBlock),

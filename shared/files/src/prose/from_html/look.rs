@@ -25,6 +25,8 @@ pub(super) struct Style {
     is_struck: bool,
     is_monospace: bool,
     pub(super) is_hidden: bool,
+    /// True for a superscript, and false for a subscript.
+    pub(super) is_raised: Option<bool>,
     /// True for letters of one width in lines that never wrap.
     pub(super) is_source: bool,
     /// True if it has looks that Markdown lacks.
@@ -69,6 +71,7 @@ impl Style {
                 || is(node, "aria-roledescription", "checkbox"),
             is_monospace: attribute(node, "face").is_some_and(|fonts| is_monospace(&fonts.to_lowercase())),
             has_other_looks: matches!(node.tag_name(), Some("u" | "font" | "mark" | "center")),
+            is_raised: node.tag_name().filter(|tag| matches!(*tag, "sup" | "sub")).map(|tag| tag == "sup"),
             ..Style::default()
         };
         let declarations = attribute(node, "style").unwrap_or_default().to_lowercase();
@@ -85,6 +88,9 @@ impl Style {
                     style.has_other_looks |= value.contains("underline");
                 }
                 "font-family" => style.is_monospace = is_monospace(value),
+                "vertical-align" if matches!(value, "super" | "sub") && node.tag_name() == Some("span") => {
+                    style.is_raised = Some(value == "super");
+                }
                 "display" => style.is_hidden |= value == "none",
                 "white-space" => style.is_source = value == "pre",
                 "color" | "background-color" | "font-size" | "text-align" => style.has_other_looks = true,

@@ -113,7 +113,10 @@ impl Walk<'_> {
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
             "img" => self.picture(node, look),
             "input" if is(node, "type", "checkbox") => self.out.task(node.attr("checked").is_some()),
-            "sup" | "sub" if let Some(small) = small_digits(&letters(node), tag == "sup") => {
+            _ if let Some(small) =
+                style.is_raised.and_then(|is_raised| script(&letters(node), is_raised)) =>
+            {
+                self.out.has_formats = true;
                 self.out.words(&small, look);
             }
             "h1" | "h2" | "h3" | "h4" | "h5" | "h6" => {
@@ -167,7 +170,8 @@ impl Walk<'_> {
             Some(tex) => self.out.source(&format!("${}$", letters(&tex).trim().replace('\n', " ")), look),
             None => {
                 self.losses.add(Lost::Equations, 1);
-                self.out.words(&letters(node), look);
+                self.out.has_formats = true;
+                self.out.words(&in_one_line(node, DEPTH_MAX), look);
             }
         }
     }
@@ -188,19 +192,20 @@ impl Walk<'_> {
 
     /// Google Docs and LibreOffice put a nested list behind its item. So an item ends where the next begins.
     fn list(&mut self, node: &Node<'_>, tag: &str, look: &Look) -> Result<(), FileError> {
-        let first =
-            children(node).find_map(|item| item.tag_name().map(|_| attribute(&item, "value"))).flatten();
-        let start = first
-            .or_else(|| attribute(node, "start"))
-            .and_then(|start| start.parse::<u16>().ok())
-            .unwrap_or(1);
-        self.out.block(&format!("<{tag} start=\"{start}\">"));
+        let numbers = numbers(node);
+        // Markdown can only count upwards by one. Other numbers become words.
+        let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
+        let start = u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|_| is_counted);
+        let (tag, mut labels) = if start.is_some() { (tag, Vec::new()) } else { ("ul", numbers) };
+        labels.reverse();
+        self.out.block(&format!("<{tag} start=\"{}\">", start.unwrap_or(1)));
         let mut has_item = false;
         for child in children(node) {
             let is_item = child.tag_name() == Some("li");
             if is_item || child.tag_name().is_some() && !has_item {
                 self.out.begin_item(std::mem::replace(&mut has_item, true));
             }
+            labels.pop_if(|_| is_item).inspect(|number| self.out.label(&format!("{number}\\. ")));
             attribute(&child, "aria-checked").inspect(|checked| self.out.task(checked == "true"));
             self.deeper(|walk| walk.node(&child, look))?;
         }
@@ -275,6 +280,47 @@ fn letters(node: &Node<'_>) -> String {
         false
     });
     letters
+}
+
+/// Returns the numbers of a list's items.
+fn numbers(list: &Node<'_>) -> Vec<i64> {
+    let number = |node: &Node<'_>, name| attribute(node, name)?.trim().parse::<i32>().ok().map(i64::from);
+    let items: Vec<_> = children(list).filter(|it| it.tag_name() == Some("li")).collect();
+    let (first, step) = if list.attr("reversed").is_some() { (items.len() as i64, -1) } else { (1, 1) };
+    let mut last = number(list, "start").unwrap_or(first) - step;
+    let next = |item| {
+        last = number(item, "value").unwrap_or(last + step);
+        last
+    };
+    items.iter().map(next).collect()
+}
+
+/// Writes MathML as people type it. Its letters alone would turn one half into 12.
+fn in_one_line(node: &Node<'_>, depth_left: usize) -> String {
+    let elements = children(node).filter(|it| depth_left > 0 && it.tag_name().is_some());
+    let parts: Vec<_> = elements.map(|it| in_one_line(&it, depth_left - 1)).collect();
+    match (node.tag_name().unwrap_or_default(), &parts[..]) {
+        (_, []) => letters(node).trim().to_owned(),
+        ("semantics", [shown, ..]) => shown.clone(),
+        ("mfrac", [above, below]) => format!("({above})/({below})"),
+        ("msup" | "mover", [base, above]) => format!("{base}^({above})"),
+        ("msub" | "munder", [base, below]) => format!("{base}_({below})"),
+        ("msubsup" | "munderover", [base, below, above]) => format!("{base}_({below})^({above})"),
+        ("mroot", [base, degree]) => format!("({base})^(1/({degree}))"),
+        ("msqrt", _) => format!("√({})", parts.join(" ")),
+        ("mtable", _) => parts.join("; "),
+        _ => parts.join(" "),
+    }
+}
+
+/// Returns raised or lowered words in a form that keeps their meaning. `None` if they need none, as in `1st`
+/// or `[2]`.
+fn script(words: &str, is_raised: bool) -> Option<String> {
+    let is_plain = !words.contains(char::is_alphanumeric)
+        || words.trim().starts_with('[')
+        || matches!(words.trim(), "st" | "nd" | "rd" | "th");
+    let marked = || format!("{}({})", if is_raised { '^' } else { '_' }, words.trim());
+    small_digits(words, is_raised).filter(|it| !it.is_empty()).or_else(|| (!is_plain).then(marked))
 }
 
 /// Returns a number in raised or lowered digits. Without them, 10³ would read as 103.

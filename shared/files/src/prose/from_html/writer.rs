@@ -76,8 +76,13 @@ impl Writer {
 
     /// Writes the box of a task, if an item begins here.
     pub(super) fn task(&mut self, is_done: bool) {
+        self.label(if is_done { "[x] " } else { "[ ] " });
+    }
+
+    /// Writes Markdown before the words of an item, if one begins here.
+    pub(super) fn label(&mut self, markdown: &str) {
         if self.place == Place::Item && !self.has_words {
-            self.html.push_str(&source(if is_done { "[x] " } else { "[ ] " }));
+            self.html.push_str(&source(markdown));
         }
     }
 
@@ -143,11 +148,17 @@ impl Writer {
         let is_tight = space.is_empty() && html.starts_with(char::is_alphanumeric);
         let ends_emphasis =
             kept < self.open.len() && self.open.last().is_some_and(|(start, _)| start != "<code>");
-        let has_sign = self.html.ends_with([':', '.', ',', '!', '?', ')', '：', '。', '，']);
-        let sign = if is_tight && ends_emphasis && has_sign { self.html.pop() } else { None };
+        let end =
+            if is_tight && ends_emphasis { without_last_signs(&self.html).len() } else { self.html.len() };
+        let signs = self.html.split_off(end);
+        // The same holds at the start: `a**(b**` is not bold.
+        let begins_emphasis = kept < wanted.len() && !look.is_code && look.link.is_none();
+        let words = without_first_signs(html);
+        let is_joined = space.is_empty() && self.has_words && !words.is_empty();
+        let (first_signs, html) =
+            html.split_at(if is_joined && begins_emphasis { html.len() - words.len() } else { 0 });
         self.close(kept);
-        self.html.extend(sign);
-        self.html.push_str(if self.has_words { space } else { "" });
+        self.html.extend([signs.as_str(), if self.has_words { space } else { "" }, first_signs]);
         self.html.extend(wanted[kept..].iter().map(|(start, _)| start.as_str()));
         self.html.push_str(html);
         self.has_formats |= !wanted.is_empty();
@@ -163,6 +174,20 @@ impl Writer {
         self.html.push_str(if self.place == Place::Paragraph { "</p>" } else { "" });
         (self.place, self.has_words, self.space) = (Place::BetweenBlocks, false, "");
     }
+}
+
+/// True for punctuation that is no part of a tag or an entity.
+fn is_sign(letter: char) -> bool {
+    !letter.is_alphanumeric() && !letter.is_whitespace() && !"<>&;".contains(letter)
+}
+
+fn without_first_signs(html: &str) -> &str {
+    let rest = html.trim_start_matches(is_sign);
+    rest.trim_start_matches("&quot;").trim_start_matches(is_sign)
+}
+
+fn without_last_signs(html: &str) -> &str {
+    html.trim_end_matches(is_sign).trim_end_matches("&quot;").trim_end_matches(is_sign)
 }
 
 /// Escapes words or an address for HTML. Without a semicolon, they have no entity.
