@@ -152,7 +152,9 @@ fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64) {
 
 #[test]
 fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another_was_elected() {
-    let cluster = in_sync();
+    // A replica that lags behind the writers leaves the in-sync set, and then rightly is not elected. With this
+    // node timeout, it may lag by a second.
+    let (cluster, node_timeout) = (patient_cluster(), Duration::from_secs(3));
     let (old, new) = (cluster.node(0), cluster.node(3));
     let keys: Vec<String> =
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(9).collect();
@@ -167,7 +169,7 @@ fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another
         old.process().unwrap().pause();
         let stopped = Instant::now();
         wait::until("the replica takes over", || replication(new, "role:") == "master");
-        wait::until("two node timeouts are over", || stopped.elapsed() > 2 * NODE_TIMEOUT);
+        wait::until("two node timeouts are over", || stopped.elapsed() > 2 * node_timeout);
         old.process().unwrap().resume();
         // The connections of its clients end.
     });

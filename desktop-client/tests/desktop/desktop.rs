@@ -374,7 +374,12 @@ impl Window {
     }
 
     fn xdotool(&self, arguments: &[&str]) {
-        let status = Command::new("xdotool").env("DISPLAY", &self.display).args(arguments).status();
+        // In another locale, it cannot read letters such as `€`.
+        let status = Command::new("xdotool")
+            .env("DISPLAY", &self.display)
+            .env("LC_ALL", "C.UTF-8")
+            .args(arguments)
+            .status();
         assert!(status.expect("xdotool is installed").success(), "xdotool {arguments:?}");
     }
 }
