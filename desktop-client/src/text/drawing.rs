@@ -4,8 +4,8 @@ use gtk::graphene::{Point, Rect};
 use gtk::prelude::*;
 use gtk::{gdk, pango};
 use relm4::gtk;
+use rustidocs_files::prose::{Excerpt, ExcerptCell};
 use rustidocs_sheet::style::Align;
-use serde::Deserialize;
 
 use super::tags::{LINE, SHADE};
 use crate::i18n::tr;
@@ -28,22 +28,6 @@ pub(super) enum Figure {
     Cells(Excerpt),
     /// The levels and the words of the headings.
     Contents(Vec<(u8, String)>),
-}
-
-/// The answer of `GET /documents/{id}/excerpts/{range}`.
-#[derive(Deserialize)]
-pub(super) struct Excerpt {
-    pub(super) range: String,
-    pub(super) lasting_range: String,
-    rows: Vec<Vec<ExcerptCell>>,
-    is_cut: bool,
-}
-
-#[derive(Deserialize)]
-struct ExcerptCell {
-    text: String,
-    align: Align,
-    bold: bool,
 }
 
 /// The colour of words.

@@ -5,10 +5,10 @@ use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
+use rustidocs_files::prose::Excerpt;
 use rustidocs_markdown::Embed;
 use serde::Deserialize;
 
-use super::drawing::Excerpt;
 use super::editing::{Editing, Place};
 use crate::i18n::tr;
 use crate::session::DirectoryError;

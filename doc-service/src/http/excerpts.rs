@@ -5,6 +5,7 @@ use axum::extract::Query;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
+use rustidocs_files::prose::Excerpt;
 use rustidocs_sheet::Locale;
 use serde::Deserialize;
 use serde_json::Value;
@@ -17,7 +18,7 @@ use super::programs::{RangePath, response};
 use super::query::Switch;
 use crate::auth::Claims;
 use crate::program::call::{Body, Read, Task};
-use crate::program::excerpts::{Charts, Excerpt};
+use crate::program::excerpts::Charts;
 use crate::program::{Answer, Call, Programs};
 
 /// The chart in an address.

@@ -59,7 +59,7 @@ pub enum Task {
 pub enum Read {
     /// The cells of an address such as `Sheet2!A1:C9`, of a defined name, or of a whole sheet.
     Values(String, Rendering),
-    /// The same as an [`Excerpt`](super::excerpts::Excerpt).
+    /// The same as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
     /// The list of the charts. Their addresses have this id of the document.
     Charts(String),

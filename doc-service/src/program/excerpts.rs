@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use rustidocs_calc::Values;
+use rustidocs_files::prose::ExcerptCell;
 use rustidocs_markdown::Embed;
-use rustidocs_sheet::style::Align;
 use rustidocs_sheet::{Axis, CellRange, ChartKind, Dimension, Sheet, Workbook};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -16,30 +16,6 @@ const COLUMNS_MAX: usize = 26;
 
 /// Most characters that are shown of one cell.
 const CELL_CHARS_MAX: usize = 500;
-
-/// Cells as people see them. Hidden rows and columns are left out.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Excerpt {
-    /// The present address of the cells, with their sheet.
-    pub range: String,
-    /// A range that means these cells also after rows or columns have moved.
-    pub lasting_range: String,
-    /// At most 100 rows of at most 26 cells.
-    pub rows: Vec<Vec<ExcerptCell>>,
-    /// True if the range has more rows or columns.
-    pub is_cut: bool,
-}
-
-/// A cell of an excerpt.
-#[derive(Debug, Default, Serialize, ToSchema)]
-pub struct ExcerptCell {
-    /// Its formatted value.
-    pub text: String,
-    /// The alignment of the text.
-    pub align: Align,
-    /// True for bold letters.
-    pub bold: bool,
-}
 
 /// The charts of a workbook.
 #[derive(Debug, Serialize, ToSchema)]

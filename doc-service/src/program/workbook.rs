@@ -10,6 +10,7 @@ use rustidocs_editor::bounds::filled;
 use rustidocs_editor::reference::Scope;
 use rustidocs_editor::values::CellValue;
 use rustidocs_editor::{Bounds, Command, Notice, Operation, RangeRef, Refusal, User};
+use rustidocs_files::prose::Excerpt;
 use rustidocs_files::text::{self, TextForm};
 use rustidocs_files::{self as files, Losses, Options};
 use rustidocs_sheet::{
@@ -22,7 +23,7 @@ use shared::rt::rng;
 use shared::rt::time::Duration;
 
 use super::call::{Format, Rendering};
-use super::excerpts::{self, Excerpt};
+use super::excerpts;
 use super::replica::Made;
 use super::shapes::{CommandResult, CommandResults, RangeValues, Replaced};
 use super::{Problem, commands};

@@ -19,7 +19,7 @@ use crate::ui::named::{menu_button, named};
 const FIELD_HEIGHT: i32 = 64;
 const MEMBERS_HEIGHT_MAX: i32 = 280;
 
-/// What the person is writing.
+/// The target of an unsent comment: a new thread, or a reply.
 pub(super) enum Draft {
     New { anchor: CommentAnchor, suggests: bool },
     Reply(Thread),

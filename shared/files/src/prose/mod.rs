@@ -24,12 +24,14 @@
 //!
 //! Out:
 //!
+//! - `excerpt`: the cells that a text shows of a sheet.
 //! - `text`: a text with the pictures and cells that stand in it. `pieces`: its parsed Markdown.
 //! - `to_html`: writes HTML. [`flow`]: paragraphs and tables, for docx and for paper.
 //! - `archive`: writes zip files.
 
 mod archive;
 mod docx;
+mod excerpt;
 pub mod flow;
 mod from_html;
 mod notes;
@@ -38,9 +40,10 @@ mod text;
 mod to_html;
 
 pub use archive::zip;
+pub use excerpt::{Excerpt, ExcerptCell};
 pub use notes::{Note, Notes, fitted, is_text};
 pub(crate) use notes::{read, read_clipboard};
-pub use text::{Content, Excerpt, Format, Text, TextFile};
+pub use text::{Content, Format, Text, TextFile};
 
 /// Most notes in one archive.
 const NOTES_MAX: usize = 500;

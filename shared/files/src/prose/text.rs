@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 use rustidocs_markdown::{Embed, OPTIONS, PICTURES_MAX, Picture, is_markdown};
 use rustidocs_sheet::style::Align;
-use serde::Deserialize;
 
+use super::excerpt::{Excerpt, ExcerptCell};
 use super::flow::Flow;
 use super::pieces::{Pieces, words_until_end};
 use super::{
@@ -34,20 +34,6 @@ pub enum Content {
     Picture(Vec<u8>),
     /// The cells of a range.
     Cells(Excerpt),
-}
-
-/// The cells that a text shows of a range: the answer of `GET /documents/{id}/excerpts/{range}`.
-#[derive(Debug, Clone, Deserialize)]
-pub struct Excerpt {
-    rows: Vec<Vec<Cell>>,
-    is_cut: bool,
-}
-
-#[derive(Debug, Clone, Deserialize)]
-struct Cell {
-    text: String,
-    align: Align,
-    bold: bool,
 }
 
 /// A text to export. The caller gets what [`Text::embeds`] names, with the rights of the person, and
@@ -136,7 +122,7 @@ impl Text {
                     self.charts.extend(matches!(embed, Embed::Chart { .. }).then(|| (embed.address(), own)));
                 }
             }
-            Content::Cells(Excerpt { rows, is_cut }) => {
+            Content::Cells(Excerpt { rows, is_cut, .. }) => {
                 let lines = table(&rows);
                 self.bytes += lines.iter().map(String::len).sum::<usize>();
                 self.tables.insert(embed.address(), (lines, is_cut));
@@ -314,19 +300,19 @@ fn indent(before: &str, open: &[TagEnd]) -> Option<String> {
 }
 
 /// Returns the lines of a table of Markdown. A column is aligned as its last filled cell is.
-fn table(rows: &[Vec<Cell>]) -> Vec<String> {
+fn table(rows: &[Vec<ExcerptCell>]) -> Vec<String> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0).max(1);
     let line = |cells: &dyn Fn(usize) -> String| {
         format!("| {} |", (0..columns).map(cells).collect::<Vec<_>>().join(" | "))
     };
-    let written = |cell: &Cell| {
+    let written = |cell: &ExcerptCell| {
         let letters = cell.text.trim().chars().map(|letter| if letter.is_control() { ' ' } else { letter });
         let text: String = letters
             .flat_map(|it| "\\`*_[]<&~|$".contains(it).then_some('\\').into_iter().chain([it]))
             .collect();
         if cell.bold && !text.is_empty() { format!("**{text}**") } else { text }
     };
-    let row = |row: &[Cell]| line(&|column| row.get(column).map(written).unwrap_or_default());
+    let row = |row: &[ExcerptCell]| line(&|column| row.get(column).map(written).unwrap_or_default());
     let rule = line(&|column| {
         let last = rows.iter().filter_map(|row| row.get(column)).rfind(|cell| !cell.text.is_empty());
         match last.map(|cell| cell.align) {
