@@ -70,7 +70,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     // The option `--test-threads` is stronger.
     nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores).to_string());
     if deep {
-        nextest.env(DEEP.0, DEEP.1);
+        nextest.env(DEEP.0, DEEP.1).arg("--ignore-default-filter");
     }
     finish(nextest)?;
     if arguments.len() > usize::from(deep) {

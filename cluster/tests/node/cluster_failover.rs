@@ -152,8 +152,8 @@ fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64) {
 
 #[test]
 fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another_was_elected() {
-    // A replica that lags behind the writers leaves the in-sync set, and then rightly is not elected. With this
-    // node timeout, it may lag by a second.
+    // A replica that lags behind the writers leaves the in-sync set, and then rightly is not elected. With
+    // this node timeout, it may lag by a second.
     let (cluster, node_timeout) = (patient_cluster(), Duration::from_secs(3));
     let (old, new) = (cluster.node(0), cluster.node(3));
     let keys: Vec<String> =

@@ -82,3 +82,22 @@ impl StatusBar {
         self.summary.set_label(summary);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::status::Connection;
+    use crate::ui::testing::on_display;
+
+    #[test]
+    fn nothing_is_called_saved_while_a_comment_waits() {
+        on_display(|| {
+            let bar = StatusBar::new();
+            bar.show(&Status { connection: Connection::Online, ..Status::default() });
+            bar.count_comments(2);
+            assert_eq!(bar.saved.label(), "2 comments not sent");
+            bar.count_comments(0);
+            assert_eq!(bar.saved.label(), "All changes saved");
+        });
+    }
+}

@@ -72,7 +72,12 @@ export const clipboard = () => withClipboard(() => navigator.clipboard.readText(
 export async function accessible (page) {
   await page.evaluate(axe.source)
   const barriers = await page.evaluate(async () => {
+    // The name at a caret fades. It is checked as it is meant to be read, and not at a chance moment of that.
+    const [sheet, before] = [new CSSStyleSheet(), [...document.adoptedStyleSheets]]
+    sheet.replaceSync('.of-other .name { animation: none !important; opacity: 1 !important }')
+    document.adoptedStyleSheets = [...before, sheet]
     const { violations } = await globalThis.axe.run()
+    document.adoptedStyleSheets = before
     const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')
     return serious.flatMap(({ id, nodes }) => nodes.map(({ html, any }) => `${id}: ${html} ${any[0]?.message ?? ''}`))
   })

@@ -99,6 +99,7 @@ await serve({
     await press(cleo, 'Control+End')
     await cleo.keyboard.type('We meet on Monday')
     await has(gus, 'Monday')
+    assert.doesNotMatch(await text(gus), /Untitled sheet/, 'a guest does not learn the title of the sheet')
     await accessible(ana)
     await Promise.all([look(ana, 'minutes'), look(cleo, 'minutes-phone')])
   },

@@ -7,8 +7,8 @@ use crate::support::stage::Stage;
 use crate::support::team;
 use crate::support::yjs::Yjs;
 
-/// Most bytes that a first visit to a text transfers.
-const FIRST_LOAD_BYTES_MAX: u64 = 400 * 1024;
+/// Most bytes that a first visit to a text transfers. The goal is 300 KiB; the rest is for repeated requests.
+const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
 
 /// All steps share one browser, because its start takes seconds.
 #[test]

@@ -1,9 +1,11 @@
 // The words of a thread are found again, by the cases that the service and the window pass too.
 
+import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import cases from '../../../shared/editor/src/comments/anchors.tsv'
 import { locate, quotation, type Range } from '../src/comments/anchor'
+import { label } from '../src/document/status'
 
 const plain = (written: string): string => written.replace(/[«»]/g, '')
 
@@ -15,4 +17,12 @@ test('a quotation finds its own words or none', () => {
     const [name, first = '', later = '', due = ''] = line.split('\t')
     assert.deepEqual(locate(plain(later), quotation(plain(first), marked(first)!), marked(later)), marked(due), name)
   }
+})
+
+test('nothing is called saved while a comment waits', () => {
+  const online = { connection: 'online' as const, unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: '' }
+  assert.deepEqual(
+    [2, 0].map(unsent => label({ ...online, unsent }, 'settled')[0]),
+    ['2 comments not sent', 'All changes saved'],
+  )
 })
