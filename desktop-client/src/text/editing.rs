@@ -72,7 +72,7 @@ impl Editing {
         let toasts: adw::ToastOverlay =
             self.view.upgrade()?.ancestor(adw::ToastOverlay::static_type()).and_downcast()?;
         let toast = adw::Toast::new(&glib::markup_escape_text(words));
-        toast.set_priority(adw::ToastPriority::High);
+        // It waits for its turn. A higher priority has ended the program in libadwaita 1.2.
         toasts.add_toast(toast.clone());
         Some(toast)
     }

@@ -15,8 +15,8 @@ use crate::session::DirectoryError;
 use crate::session::url::path_segment;
 use crate::ui::panel::{Outcome, Panel};
 
-/// The whole first sheet. Its filled part is offered at first.
-const ALL_COLUMNS: &str = "A:XFD";
+/// Its address names the first sheet. That is offered as a whole, so no new or sorted row is missed.
+const FIRST_CELL: &str = "A1";
 
 #[derive(Clone, Deserialize)]
 struct Listed {
@@ -102,7 +102,8 @@ async fn offer(panel: &Rc<Panel<Parts>>) -> Outcome {
     };
     show(Vec::new(), "");
     let charts = panel.api.field(&format!("/documents/{}/charts", path_segment(&id)), "charts").await?;
-    let filled = excerpt(panel, &id, ALL_COLUMNS).await?.range;
+    let first = excerpt(panel, &id, FIRST_CELL).await?.range;
+    let filled = first.rsplit_once('!').map_or(&first[..], |(sheet, _)| sheet).to_owned();
     if chosen(parts).is_some_and(|now| now.id == id) {
         show(
             charts,
@@ -122,7 +123,8 @@ async fn insert(panel: &Rc<Panel<Parts>>) -> Outcome {
         Some(chart) => chart,
         None if parts.cells.text().trim().is_empty() => return Ok(()),
         None => {
-            let range = excerpt(panel, &sheet.id, parts.cells.text().trim()).await?.lasting_range;
+            let range = parts.cells.text().trim().to_owned();
+            excerpt(panel, &sheet.id, &range).await?;
             Embed::Range { document: sheet.id, range }.markdown(tr("Cells"))
         }
     };

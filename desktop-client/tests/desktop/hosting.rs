@@ -63,7 +63,7 @@ fn they_write_minutes_with_a_picture_and_live_cells_which_a_guest_reviews_and_li
     ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
     ben.presses(&["ctrl+End"]);
     ben.clicks("Cells or chart of a sheet");
-    ben.wait_for("the filled cells", |sight| sight.entry("Cells").as_deref() == Some("Sheet1!A1:B1"));
+    ben.wait_for("the first sheet", |sight| sight.entry("Cells").as_deref() == Some("Sheet1"));
     ben.clicks("Insert");
     pages.ask("seeCells", json!({}));
 

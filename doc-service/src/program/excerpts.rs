@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use rustidocs_calc::Values;
 use rustidocs_files::prose::ExcerptCell;
 use rustidocs_markdown::Embed;
-use rustidocs_sheet::{Axis, CellRange, ChartKind, Dimension, Sheet, Workbook};
+use rustidocs_sheet::{Axis, CellRange, ChartKind, Sheet, Workbook};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -33,34 +33,6 @@ pub struct ListedChart {
     pub kind: ChartKind,
     /// The address of its picture.
     pub address: String,
-}
-
-/// Finds the cells of a lasting range: `@` and the ids of the sheet and of two corners, with colons between.
-/// Returns `None` for another address. Like that of a chart, the range shrinks when its edge is deleted.
-pub(super) fn lasting<'w>(
-    workbook: &'w Workbook,
-    address: &str,
-) -> Option<Result<(&'w Sheet, CellRange), Problem>> {
-    let [sheet, top, left, bottom, right] = address.strip_prefix('@')?.split(':').collect::<Vec<_>>()[..]
-    else {
-        return None;
-    };
-    let span = |lines: &Dimension, one, other| lines.span(lines.line(one)?, lines.line(other)?);
-    let found = workbook.sheet(sheet).and_then(|sheet| {
-        let (first_row, last_row) = span(sheet.rows(), top, bottom)?;
-        let (first_col, last_col) = span(sheet.cols(), left, right)?;
-        Some((sheet, CellRange { first_row, first_col, last_row, last_col }))
-    });
-    Some(found.ok_or_else(|| Problem::new(StatusCode::CONFLICT, "cells_deleted", "these cells were deleted")))
-}
-
-/// Returns the lasting range of these cells, unless an id of another program has a colon.
-pub(super) fn lasting_range(sheet: &Sheet, range: CellRange) -> Option<String> {
-    let (first, last) =
-        (sheet.key_at(range.first_row, range.first_col)?, sheet.key_at(range.last_row, range.last_col)?);
-    let (rows, cols) = (sheet.rows(), sheet.cols());
-    let ids = [rows.id(first.row), cols.id(first.col), rows.id(last.row), cols.id(last.col)].join(":");
-    Some(format!("@{}:{ids}", sheet.id())).filter(|range| range.matches(':').count() == 4)
 }
 
 /// Returns the rows of an excerpt, and true if the range has more.

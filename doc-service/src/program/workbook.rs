@@ -95,11 +95,7 @@ impl WorkbookReplica {
         let (sheet, whole) = place(workbook, address)?;
         let range = filled(whole, values.used(sheet));
         let (rows, is_cut) = excerpts::rows(sheet, &values, range);
-        // Whole rows and columns grow with their content, and a name moves with its cells by itself.
-        let is_fixed = address.contains([':', '!']) || whole.cells() == 1;
-        let lasting = excerpts::lasting_range(sheet, whole).filter(|_| is_fixed && whole == range);
-        let lasting_range = lasting.unwrap_or_else(|| address.to_owned());
-        Ok(json!(Excerpt { range: name(sheet, range), lasting_range, rows, is_cut }))
+        Ok(json!(Excerpt { range: name(sheet, range), rows, is_cut }))
     }
 
     pub(super) fn chart(&mut self, user: &User, id: &str, is_dark: bool) -> Result<String, Problem> {
@@ -274,9 +270,6 @@ impl WorkbookReplica {
 
 /// Finds the cells of an address, of a defined name, or of a whole sheet.
 pub(super) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
-    if let Some(found) = excerpts::lasting(workbook, address) {
-        return found;
-    }
     let first = Scope::new(workbook, "")?.sheet.id();
     let cells =
         workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));

@@ -134,6 +134,11 @@ await serve({
     await button(ana, 'Comments').click()
     await ana.getByText('Of which day?').waitFor()
     await look(ana, 'minutes-comments')
+    // Paper has what is loaded when the printing begins, though the view for readers was never shown.
+    await fill('A1', 'brushes')
+    await ana.evaluate(() => { window.print = () => { window.paper = document.querySelector('.preview').textContent } })
+    await press(ana, 'Control+p')
+    assert.match(await (await ana.waitForFunction(() => window.paper)).jsonValue(), /brushes42/)
     await button(ana, 'More about this document').click()
     const download = ana.waitForEvent('download')
     await ana.getByRole('menuitem', { name: 'Download as Word' }).click()

@@ -48,43 +48,42 @@ fn a_picture_has_the_rights_of_its_text_and_shares_its_fate() {
 }
 
 #[test]
-fn a_range_stays_with_its_cells_and_only_readers_of_the_sheet_see_it() {
+fn a_range_shows_what_its_address_means_now_and_only_to_readers_of_the_sheet() {
     let (stage, root) = stage(&[]);
     root.does("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
     root.does(
         "PUT /documents/shop/values/A1",
-        json!({ "values": [["tea", 1.5], ["cake", "=B1*2"], ["x", 9]] }),
+        json!({ "values": [["tea", 1.5], ["cake", 3], ["pie", "=3*3"]] }),
     );
     let edit = |command: Value| drop(root.does("POST /documents/shop/edits", json!([command])));
-    let lasting =
-        |range: &str| root.gets(&format!("/documents/shop/excerpts/{range}"))["lasting_range"].take();
-    assert_eq!([lasting("Sheet1"), lasting("A:B")], ["Sheet1", "A:B"], "these grow with their content");
-    let path = format!("/documents/shop/excerpts/{}?locale=de-DE", lasting("A1:B2").as_str().unwrap());
-    let seen = || {
-        let excerpt = root.gets(&path);
+    let seen = |range: &str| {
+        let excerpt = root.gets(&format!("/documents/shop/excerpts/{range}?locale=de-DE"));
         let cells = excerpt["rows"].as_array().unwrap().iter().flat_map(|row| row.as_array().unwrap());
         let texts: Vec<_> = cells.map(|cell| cell["text"].as_str().unwrap()).collect();
-        format!("{}: {}", excerpt["range"].as_str().unwrap(), texts.join(" "))
+        texts.join(" ").trim().to_owned()
     };
-    assert_eq!(seen(), "Sheet1!A1:B2: tea 1,5 cake 3");
+    edit(json!({ "do": "define_name", "name": "Prices", "formula": "=Sheet1!$A$1:$B$3" }));
+    edit(
+        json!({ "do": "table", "what": "sort", "range": "A1:B3", "by": [{ "col": "A", "down": false }], "header": false }),
+    );
+    let all = "cake 3 pie 9 tea 1,5";
+    assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), [all; 3], "sorting drops no row");
     edit(json!({ "do": "insert", "range": "A1", "axis": "rows" }));
-    edit(json!({ "do": "rename_sheet", "name": "Prices" }));
-    edit(json!({ "do": "type", "at": "B2", "text": "4" }));
-    assert_eq!(seen(), "Prices!A2:B3: tea 4 cake 8");
+    assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), ["cake 3 pie 9", all, all]);
     assert_eq!(root.gets("/documents/shop/excerpts/A1:B101")["is_cut"], true);
 
-    edit(json!({ "do": "insert_chart", "range": "A2:B3" }));
+    edit(json!({ "do": "insert_chart", "range": "A2:B4" }));
     let chart = root.gets("/documents/shop/charts")["charts"][0]["address"].as_str().unwrap().to_owned();
     let svg = root.gets(&chart).as_str().unwrap().to_owned();
     assert!(svg.starts_with("<svg width=\"") && svg.contains("cake"), "{svg}");
     let guest = token(json!({ "document": "plan", "role": "write" }));
-    for path in [&path, &chart, "/documents/shop/charts"] {
+    for path in ["/documents/shop/excerpts/A1", &chart, "/documents/shop/charts"] {
         assert_eq!(ask(&stage, &guest, &format!("GET {path}"), "").status, 403);
     }
 
     edit(json!({ "do": "hide", "range": "A2", "axis": "rows" }));
-    assert_eq!(seen(), "Prices!A2:B3: cake 8");
-    edit(json!({ "do": "delete", "range": "A2:A3", "axis": "rows" }));
-    assert_eq!(root.tries(&format!("GET {path}"), Value::Null).error(), "these cells were deleted");
+    assert_eq!(seen("Prices"), "pie 9 tea 1,5");
+    edit(json!({ "do": "delete", "range": "A2:A4", "axis": "rows" }));
+    assert_eq!(root.tries("GET /documents/shop/excerpts/Prices", Value::Null).status, 404);
     assert_eq!(root.tries(&format!("GET {chart}"), Value::Null).status, 409);
 }

@@ -231,7 +231,8 @@ fn a_range_becomes_a_table_and_what_is_missing_is_told() {
     let row = |cells: [&str; 2]| {
         cells.map(|text| json!({ "text": text, "bold": false, "align": if text == "3.50" { "right" } else { "left" } }))
     };
-    let excerpt = json!({ "range": "A1:B2", "lasting_range": "A1:B2", "rows": [row(["item", "price"]), row(["a|*b*", "3.50"])], "is_cut": true });
+    let excerpt =
+        json!({ "range": "A1:B2", "rows": [row(["item", "price"]), row(["a|*b*", "3.50"])], "is_cut": true });
     text.add(
         &Embed::of("/documents/s/values/A1:B2").unwrap(),
         Content::Cells(serde_json::from_value(excerpt).unwrap()),

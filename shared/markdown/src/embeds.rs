@@ -6,8 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode
 use crate::pictures::Picture;
 
 /// The characters that are encoded in a part of an address. The others keep a range readable.
-const ENCODED: &AsciiSet =
-    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':').remove(b'@');
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':');
 
 /// Something of this service that stands in a text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -18,8 +17,7 @@ pub enum Embed {
     Range {
         /// The id of the workbook.
         document: String,
-        /// An address such as `Prices!A1:C9`, a defined name, the name of a sheet, or `@` and the ids of
-        /// corners.
+        /// An address such as `Prices!A1:C9`, a defined name, or the name of a sheet.
         range: String,
     },
     /// `/documents/ID/charts/CHART`: a chart of a sheet.

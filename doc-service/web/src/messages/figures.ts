@@ -3,7 +3,7 @@
 export const en = {
   loading: 'Loading…',
   cut: 'Only a part is shown',
-  stale: 'Offline: this may be out of date',
+  stale: 'This may be out of date',
   barred: 'This comes from a sheet that you may not see.',
   gone: 'This comes from a sheet or from cells that do not exist.',
   noPicture: 'This text has no such picture.',
@@ -28,7 +28,7 @@ export const en = {
 export const es: typeof en = {
   loading: 'Cargando…',
   cut: 'Solo se muestra una parte',
-  stale: 'Sin conexión: puede que no esté al día',
+  stale: 'Puede que no esté al día',
   barred: 'Esto viene de una hoja que no puedes ver.',
   gone: 'Esto viene de una hoja o de celdas que no existen.',
   noPicture: 'Este texto no tiene esa imagen.',

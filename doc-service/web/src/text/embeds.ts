@@ -19,7 +19,7 @@ const OF_SHEET = /^\/documents\/([^/]+)\/(values|charts)\/([^/]+)$/
 export const encoded = (part: string): string =>
   encodeURIComponent(part)
     .replace(/['()*~]/g, sign => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
-    .replace(/%3A|%40/g, decodeURIComponent)
+    .replace(/%3A/g, ':')
 
 /** Reads an address in the text with the id `text`. Returns `null` for one that is not shown. */
 export function embedOf(address: string, text = ''): Embed | null {

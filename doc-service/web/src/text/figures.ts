@@ -20,7 +20,6 @@ const KEPT_MAX = 100
 /** The answer of `GET /documents/{id}/excerpts/{range}`. */
 export interface Excerpt {
   range: string
-  lasting_range: string
   rows: { text: string; align: string; bold: boolean }[][]
   is_cut: boolean
 }
@@ -33,7 +32,7 @@ interface Known {
   content: Content
   /** The answer that it was made of. An equal one changes nothing. */
   answer: string
-  /** True if it may be out of date, because the service does not answer. */
+  /** True if it may be out of date, because the service did not answer or was not asked. */
   isStale: boolean
   /** The time of the next request, as `performance.now`. */
   due: number
@@ -61,11 +60,24 @@ export class Figures {
     const content = { words: messages.figures.loading }
     const known = this.known.get(embed.path) ?? { embed, content, answer: '', isStale: false, due: 0, elements: new Map() }
     this.known.set(embed.path, known)
+    // Nobody has asked for it while it was far from the screen.
+    known.isStale ||= known.answer !== '' && known.due < performance.now() - RETRY_MS
     const element = h('span', { class: `figure is-${embed.kind}` })
     known.elements.set(element, words)
     this.draw(known, element, words)
     if (known.due === 0) setTimeout(() => this.loadDue())
     return element
+  }
+
+  /** Loads all figures in an element, also those that are far from the screen. */
+  async loadAll(within: HTMLElement): Promise<void> {
+    const isWanted = ({ embed, answer, elements }: Known): boolean =>
+      (embed.kind !== 'picture' || answer === '') && [...elements.keys()].some(element => within.contains(element))
+    const wanted = [...this.known.values()].filter(isWanted)
+    const work = async (): Promise<void> => {
+      for (let next = wanted.pop(); next !== undefined; next = wanted.pop()) await this.load(next)
+    }
+    await Promise.all(Array.from({ length: LOADING_MAX }, work))
   }
 
   close(): void {
@@ -93,10 +105,10 @@ export class Figures {
 
   private async load(known: Known): Promise<void> {
     const { kind, path, document } = known.embed
-    const before = { ...known }
     const isDark = matchMedia('(prefers-color-scheme: dark)').matches
     known.due = Number.POSITIVE_INFINITY
     this.loading++
+    const before = { ...known }
     try {
       const query = kind === 'picture' ? '' : `?locale=${encodeURIComponent(navigator.language)}&dark=${isDark}`
       const blob = await requestBlob(path + query, document)

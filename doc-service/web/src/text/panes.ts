@@ -63,6 +63,8 @@ export class Panes {
   private readonly modeGroup: HTMLElement
   private readonly source: HTMLElement
   private readonly outline = menuButton(messages.headings, () => this.headings())
+  private readonly closed = new AbortController()
+  private isPrinting = false
   private mode: Mode = 'write'
   private form: Form = 'plain'
 
@@ -140,7 +142,12 @@ export class Panes {
     this.element = h('div', { class: 'panes' }, h('div', { class: 'writing' }, view.dom), this.preview.element)
     view.scrollDOM.addEventListener('scroll', () => this.follow(), { passive: true })
     root.append(this.tools, this.element)
-    addEventListener('beforeprint', this.printed)
+    const { signal } = this.closed
+    addEventListener('beforeprint', this.printed, { signal })
+    root.addEventListener('printing', this.print, { signal })
+    addEventListener('keydown', event => event.key === 'p' && (isMac ? event.metaKey : event.ctrlKey) && this.print(event), {
+      signal,
+    })
     this.walkFrom(0)
     // An empty text has nothing to read, and what is typed into it must arrive.
     const kept = keptMode()
@@ -163,7 +170,21 @@ export class Panes {
 
   /** On paper there is the preview of Markdown, also if the screen shows none. */
   private readonly printed = (): void => {
-    if (this.form === 'markdown') this.draw()
+    if (this.form === 'markdown' && !this.isPrinting) this.draw()
+  }
+
+  /** Prints when all pictures, ranges and formulas are there. */
+  private readonly print = async (event: Event): Promise<void> => {
+    if (this.form !== 'markdown') return
+    event.preventDefault()
+    if (this.isPrinting) return
+    this.isPrinting = true
+    this.draw()
+    const { element } = this.preview
+    await Promise.allSettled([this.editor.figures.loadAll(element), element.querySelector('.math') && import('./math')])
+    await Promise.allSettled([...element.querySelectorAll('img')].map(picture => picture.decode()))
+    if (!this.closed.signal.aborted) print()
+    this.isPrinting = false
   }
 
   /** Only Markdown has formats and a preview. */
@@ -176,7 +197,7 @@ export class Panes {
   }
 
   close(): void {
-    removeEventListener('beforeprint', this.printed)
+    this.closed.abort()
     this.tools.remove()
     this.element.remove()
   }

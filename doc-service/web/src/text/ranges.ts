@@ -1,14 +1,14 @@
 // The dialog that chooses cells or a chart of a sheet for a text.
 
-import { type Listed, request, WAIT_MS } from '../api'
+import { type Listed, type RequestError, request, WAIT_MS } from '../api'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h, say } from '../ui/dom'
 import { encoded, markdownOf } from './embeds'
 import type { Excerpt } from './figures'
 
-/** The whole first sheet. Its filled part is offered at first. */
-const ALL_COLUMNS = 'A:XFD'
+/** Its address names the first sheet. That is offered as a whole, so no new or sorted row is missed. */
+const FIRST_CELL = 'A1'
 
 const read = <T>(document: string, part: string): Promise<T> =>
   request<T>('GET', `/documents/${encoded(document)}/${part}`, { document, wait: WAIT_MS.work })
@@ -21,7 +21,8 @@ export function ask(): Promise<string> {
   const part = h('select', { onchange: () => showCells() })
   const cells = h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false' })
   const cellsField = h('label', { class: 'field' }, words.cells, cells)
-  const failed = (error: Error): void => say(hint, error.message)
+  // A link to one text gives no list of documents.
+  const failed = (error: RequestError): void => say(hint, [401, 403].includes(error.status) ? words.noSheet : error.message)
   const showCells = (): void => {
     cells.required = part.value === ''
     cellsField.hidden = !cells.required
@@ -34,21 +35,22 @@ export function ask(): Promise<string> {
     if (id === '') return say(hint, words.noSheet)
     const [{ charts }, { range }] = await Promise.all([
       read<{ charts: { title: string; address: string }[] }>(id, 'charts'),
-      read<Excerpt>(id, `excerpts/${ALL_COLUMNS}`),
+      read<Excerpt>(id, `excerpts/${FIRST_CELL}`),
     ])
     if (sheet.value !== id) return
     fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
-    cells.value ||= range
+    cells.value ||= range.slice(0, range.lastIndexOf('!'))
   }
   let block = ''
   const run = async (): Promise<void> => {
     // No title goes into the text, because its readers may have no right to the sheet.
     if (part.value !== '') block = markdownOf(part.value, words.chart)
     else {
-      const { lasting_range } = await read<Excerpt>(sheet.value, `excerpts/${encoded(cells.value.trim())}`).catch(error => {
+      const range = encoded(cells.value.trim())
+      await read<Excerpt>(sheet.value, `excerpts/${range}`).catch(error => {
         throw error.status === 404 ? new Error(words.noCells) : error
       })
-      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${encoded(lasting_range)}`, words.cells)
+      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${range}`, words.cells)
     }
   }
   const fields = [

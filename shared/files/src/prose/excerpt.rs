@@ -9,8 +9,6 @@ use utoipa::ToSchema;
 pub struct Excerpt {
     /// The present address of the cells, with their sheet.
     pub range: String,
-    /// A range that means these cells also after rows or columns have moved.
-    pub lasting_range: String,
     /// At most 100 rows of at most 26 cells.
     pub rows: Vec<Vec<ExcerptCell>>,
     /// True if the range has more rows or columns.
