@@ -4,6 +4,7 @@ use shared::resp::Protocol;
 use shared::resp::write::{self, Digits};
 
 use super::CommandError;
+use crate::keyspace::database::Database;
 
 /// Appends one reply to an output buffer, in the client's protocol version.
 pub struct Reply<'o> {
@@ -56,6 +57,12 @@ impl<'o> Reply<'o> {
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
         write::bulk(self.out, bytes);
+    }
+
+    /// Appends the name of a stored key, which is the key without the prefix of its database.
+    #[inline]
+    pub fn key(&mut self, stored: &[u8]) {
+        self.bulk(Database::split(stored).1);
     }
 
     /// Appends a bulk string, or null.

@@ -151,6 +151,12 @@ pub enum Group {
     SortedSet,
     /// Streams.
     Stream,
+    /// HyperLogLog.
+    HyperLogLog,
+    /// Places on the earth.
+    Geo,
+    /// Lua scripts and functions.
+    Scripting,
     /// Channels.
     PubSub,
     /// MULTI and similar commands.
@@ -175,6 +181,9 @@ impl Group {
             Group::Set => "set",
             Group::SortedSet => "sorted-set",
             Group::Stream => "stream",
+            Group::HyperLogLog => "hyperloglog",
+            Group::Geo => "geo",
+            Group::Scripting => "scripting",
             Group::PubSub => "pubsub",
             Group::Transactions => "transactions",
             Group::Connection => "connection",

@@ -6,6 +6,7 @@
 //! - [`slot_table`]: the keys of one slot; [`lines`]: a hash table made of cache lines.
 //! - [`entry`]: one key with its value; [`dump`]: entries as bytes; [`digest`]: digests of them; [`clock`]:
 //!   their access clocks; `compression`: long strings in less memory.
+//! - [`database`]: numbered databases, as prefixes of keys.
 //! - [`prefetch`]: prefetches memory for look-ups.
 //! - [`value`]: the types of values that are not strings.
 //! - [`wheel`]: deadlines of keys; [`sieve`]: their order for eviction by SIEVE.
@@ -15,6 +16,7 @@
 pub mod blocked;
 pub mod clock;
 mod compression;
+pub mod database;
 pub mod digest;
 pub mod dump;
 pub mod entry;
