@@ -5,7 +5,7 @@
 //!
 //! - [`fs`]: files and folders, blocking.
 //! - [`mod@net`]: connections and listeners. [`ready`]: reads and writes without waiting.
-//! - [`tcp`]: plain sockets. [`tls`]: what encrypts them.
+//! - [`tcp`]: plain sockets. [`tls`]: what encrypts them. [`unix`]: Unix sockets.
 //! - [`task`]: starts tasks and threads.
 //! - [`time`]: clocks, sleeping, deadlines.
 //! - [`rng`]: random bits.
@@ -25,6 +25,7 @@ pub mod tcp;
 #[cfg_attr(feature = "sim", path = "sim/time.rs")]
 pub mod time;
 pub mod tls;
+pub mod unix;
 
 /// True in a simulation. Then everything runs on one thread, and nothing may spin or block.
 pub const SIMULATED: bool = cfg!(feature = "sim");
