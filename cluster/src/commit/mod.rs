@@ -10,12 +10,14 @@
 //! - [`route`]: finds the locks for a request, and checks that this node serves its slot.
 //! - [`effects`]: appends effects to the log; [`blocked`]: clients that wait for keys.
 //! - [`moving`]: slots and keys that move to another node.
+//! - [`globals`]: values that belong to no slot.
 //! - [`removal`]: keys that the node removes by itself; [`eviction`]: removes keys when the data is larger
 //!   than allowed.
 
 mod blocked;
 mod effects;
 pub mod eviction;
+mod globals;
 mod moving;
 mod removal;
 pub mod route;
@@ -23,6 +25,7 @@ pub mod route;
 use shared::slot::Slot;
 
 pub use self::blocked::{KeyWait, leave};
+pub use self::globals::change_global;
 pub use self::moving::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
 pub use self::removal::{empty, evict, expire_key, forget, forget_all, remove_expired};
 

@@ -7,6 +7,7 @@
 //! - [`entry`]: one key with its value; [`dump`]: entries as bytes; [`digest`]: digests of them; [`clock`]:
 //!   their access clocks; `compression`: long strings in less memory.
 //! - [`database`]: numbered databases, as prefixes of keys.
+//! - [`globals`]: values that belong to no slot.
 //! - [`prefetch`]: prefetches memory for look-ups.
 //! - [`value`]: the types of values that are not strings.
 //! - [`wheel`]: deadlines of keys; [`sieve`]: their order for eviction by SIEVE.
@@ -20,6 +21,7 @@ pub mod database;
 pub mod digest;
 pub mod dump;
 pub mod entry;
+pub mod globals;
 pub mod lines;
 pub mod locks;
 pub mod partition;
@@ -72,6 +74,8 @@ const NEAR_KEYS_MAX: usize = 8_192;
 
 /// All keys of a node.
 pub struct Keyspace {
+    /// The values that belong to no slot.
+    pub globals: globals::Globals,
     cells: Box<[Cell]>,
     hasher: KeyHasher,
     large: AtomicBool,
@@ -83,7 +87,8 @@ impl Keyspace {
         let hasher = KeyHasher::new(seed);
         let cell =
             |_| Cell { lock: Mutex::new(Partition::new(hasher, now_ms)), stats: PartitionStats::default() };
-        Keyspace { cells: (0..PARTITIONS).map(cell).collect(), hasher, large: AtomicBool::new(true) }
+        let cells = (0..PARTITIONS).map(cell).collect();
+        Keyspace { globals: globals::Globals::default(), cells, hasher, large: AtomicBool::new(true) }
     }
 
     /// Returns true if look-ups wait for memory, so that prefetching pays.

@@ -66,10 +66,19 @@ impl Log {
             || !has_keys && spec.flags & (flag::WHOLE | flag::WALKS | flag::SURVEYS) != 0
             || COPYING.contains(&spec.name)
             || spec.name == "cluster" && OF_SLOTS.iter().any(|name| args.is(1, name));
-        if needs {
-            let slots = self.damaged_slots();
-            return Err(CommandError::owned(format!("DAMAGED The files of the slots {slots} need a repair")));
-        }
-        Ok(())
+        if needs { Err(self.needs_repair()) } else { Ok(()) }
+    }
+
+    /// Refuses a write to the log of a slot whose range is damaged.
+    ///
+    /// # Errors
+    ///
+    /// `DAMAGED`, with the slots.
+    pub fn check_slot(&self, slot: Slot) -> Result<(), CommandError> {
+        if self.damaged.contains(&slot.range()) { Err(self.needs_repair()) } else { Ok(()) }
+    }
+
+    fn needs_repair(&self) -> CommandError {
+        CommandError::owned(format!("DAMAGED The files of the slots {} need a repair", self.damaged_slots()))
     }
 }

@@ -235,7 +235,11 @@ impl Log {
         let result = store.rewrite(range, |slot, dump| {
             let _intake = self.intake(range);
             let partition = keyspace.lock(slot.partition());
+            let _globals = keyspace.globals.lock_with(slot);
             let mut entries = dump.begin();
+            if let Some(globals) = keyspace.globals.entry(slot) {
+                entries.push(|buffer| buffer.extend_from_slice(&globals));
+            }
             partition
                 .table(slot)
                 .iter()

@@ -9,6 +9,8 @@
 //! - the length of the key (4 bytes, little-endian)
 //! - the key
 //! - the value in the format of [`dump`]
+//!
+//! The [`globals`] have an effect and an entry of their own.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -22,6 +24,7 @@ use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, Reply, table};
 use crate::keyspace::entry::Entry;
+use crate::keyspace::globals::{self, Global};
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
 
@@ -65,6 +68,9 @@ pub struct KeyspaceReplay<'k> {
 
 impl Replay for KeyspaceReplay<'_> {
     fn base_entry(&self, slot: Slot, entry: &[u8]) -> Result<(), String> {
+        if globals::is_entry(entry) {
+            return self.keyspace.globals.restore(entry);
+        }
         let entry = self.restored(entry)?;
         let mut partition = self.keyspace.lock(slot.partition());
         // During a full sync, a client of the replica may have cached that the key is missing.
@@ -129,6 +135,10 @@ impl KeyspaceReplay<'_> {
         let name = String::from_utf8_lossy(args.at(0)).into_owned();
         if args.is(0, "flushall") {
             drop(locks.partition(slot.partition()).take_slot(slot));
+            return Ok(());
+        }
+        if args.is(0, "setglobal") && args.len() == 3 {
+            self.keyspace.globals.set(Global::named(args.at(1)).ok_or("a global is unknown")?, args.at(2));
             return Ok(());
         }
         let Some(command) = table::find(args.at(0)).filter(|command| command.spec.takes(args.len())) else {

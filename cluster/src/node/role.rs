@@ -13,6 +13,7 @@ use super::replicas::Feeds;
 use crate::command::{CommandError, CommandSpec, flag};
 use crate::config::Config;
 use crate::keyspace::Keyspace;
+use crate::keyspace::globals::Global;
 use crate::log::Log;
 use crate::topology::Source;
 
@@ -216,6 +217,7 @@ impl Replication {
         self.replica.store(true, Ordering::Relaxed);
         // A command that checked the role before still holds a lock.
         (0..PARTITIONS).for_each(|partition| drop(keyspace.lock(partition)));
+        drop(keyspace.globals.lock());
         self.feeds.end();
         *self.link.lock() = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None };
         self.role.send_replace(Role::Replica { source, may_replace: true });
@@ -289,6 +291,9 @@ fn give_up_parts(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::
         for slot in Slot::of_range(range) {
             let keys = keyspace.lock(slot.partition()).take_slot(slot);
             drop(keys);
+        }
+        if range == Global::slot().range() {
+            keyspace.globals.clear();
         }
         store.empty(range)?;
     }

@@ -55,6 +55,10 @@ pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDig
                 yield_now().await;
             }
         }
+        if let Some(globals) = keyspace.globals.digest(slot) {
+            slot_digest.held += 1;
+            slot_digest.digest = slot_digest.digest.wrapping_add(globals);
+        }
         if slot_digest.held > 0 {
             slots.push((slot, slot_digest));
         }
@@ -77,9 +81,11 @@ pub(super) fn same(
     if shared::rt::sim::strikes("slots-taken-for-equal") {
         return Some(store.cut(slot));
     }
-    if table.len() as u64 != theirs.held {
+    let _globals = keyspace.globals.lock_with(slot);
+    let globals = keyspace.globals.digest(slot);
+    if table.len() as u64 + u64::from(globals.is_some()) != theirs.held {
         return None;
     }
     budget.spend(table.len(), table.iter().map(Entry::memory).sum());
-    (sum(table.iter()) == theirs.digest).then(|| store.cut(slot))
+    (sum(table.iter()).wrapping_add(globals.unwrap_or(0)) == theirs.digest).then(|| store.cut(slot))
 }

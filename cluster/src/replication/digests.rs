@@ -85,9 +85,11 @@ impl DigestSender {
         for _ in 0..OPEN_MAX {
             let slot = self.slot;
             let partition = node.keyspace.lock(slot.partition());
-            let portion = Portion::of(&partition, slot, self.from);
+            let globals = node.keyspace.globals.lock_with(slot);
+            let mut portion = Portion::of(&partition, slot, self.from);
+            portion.digest = with_globals(node, slot, portion.digest);
             let cut = store.cut(slot);
-            drop(partition);
+            drop((globals, partition));
             keys += portion.keys;
             bytes += portion.bytes;
             if !portion.is_nothing() {
@@ -172,6 +174,11 @@ pub(super) fn sum<'e>(entries: impl Iterator<Item = &'e Entry>) -> u64 {
     entries.map(digest).fold(0, u64::wrapping_add)
 }
 
+/// Adds the digest of the globals that are stored with a slot. Each portion of the slot covers them.
+fn with_globals(node: &Node, slot: Slot, digest: u64) -> u64 {
+    digest.wrapping_add(node.keyspace.globals.digest(slot).unwrap_or(0))
+}
+
 /// A digest that the primary sent.
 #[derive(Debug)]
 pub(super) struct PrimaryDigest {
@@ -244,7 +251,8 @@ impl PendingDigests {
             if !is_due(expected) {
                 return true;
             }
-            let here = expected.compare(locks.partition(expected.slot.partition()));
+            let mut here = expected.compare(locks.partition(expected.slot.partition()));
+            here.digest = with_globals(node, expected.slot, here.digest);
             digests.checked.fetch_add(1, Ordering::Relaxed);
             if (here.held, here.digest) != (expected.held, expected.digest) {
                 let (slot, range) = (expected.slot, expected.slot.range());

@@ -7,11 +7,17 @@ use shared::slot::Slot;
 use crate::keyspace::Keyspace;
 use crate::log::replay::write_base_entry;
 
-/// Returns the entries of a slot, and the offset of the log up to which they include its effects.
-pub(crate) fn of_slot(keyspace: &Keyspace, store: &Store, slot: Slot) -> (u64, Vec<u8>) {
+/// Returns the entries of a slot, and the offset of the log up to which they include its effects. With
+/// `for_replica`, they include the globals that are stored with the slot.
+pub(crate) fn of_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replica: bool) -> (u64, Vec<u8>) {
     let mut entries = Vec::new();
     let partition = keyspace.lock(slot.partition());
+    let _globals = keyspace.globals.lock_with(slot);
     let cut = store.cut(slot);
+    if for_replica && let Some(globals) = keyspace.globals.entry(slot) {
+        entries.extend_from_slice(&(globals.len() as u32).to_le_bytes());
+        entries.extend_from_slice(&globals);
+    }
     for entry in partition.table(slot).iter() {
         let at = entries.len();
         entries.extend_from_slice(&[0; 4]);

@@ -314,7 +314,7 @@ impl<'f> Feed<'f> {
 
     /// Adds the entries of a slot.
     fn dump(&mut self, slot: Slot) {
-        let (cut, entries) = entries::of_slot(&self.node.keyspace, self.store, slot);
+        let (cut, entries) = entries::of_slot(&self.node.keyspace, self.store, slot, true);
         for entries in entries::pieces(&entries, WRITE_BYTES) {
             Frame::Slot { slot, cut, entries }.encode(&mut self.output);
         }

@@ -22,6 +22,7 @@ use super::frame::{FRAME_BYTES_MAX, Frame, SyncMode};
 use super::held::HeldRecords;
 use crate::command::Clock;
 use crate::keyspace::PartitionLocks;
+use crate::keyspace::globals::{self, Global};
 use crate::log::replay::{KeyspaceReplay, write_base_entry};
 use crate::node::Node;
 
@@ -351,6 +352,11 @@ impl<'i> Intake<'i> {
                 sync.came += 1;
                 let other = self.node.keyspace.lock(slot.partition()).take_slot(slot);
                 drop(other);
+                // Globals that come replace those here in one step. So users never vanish for a moment.
+                let first = entries::each(entries).flatten().next();
+                if slot == Global::slot() && !first.is_some_and(globals::is_entry) {
+                    self.node.keyspace.globals.clear();
+                }
                 sync.receive.begin_slot(slot, cut)
             }
         };
@@ -373,6 +379,9 @@ impl<'i> Intake<'i> {
         }
         let partition = self.node.keyspace.lock(slot.partition());
         let mut taker = sync.receive.begin_slot(slot, cut);
+        if let Some(globals) = self.node.keyspace.globals.entry(slot) {
+            taker.push(|buffer| buffer.extend_from_slice(&globals));
+        }
         for entry in partition.table(slot).iter() {
             taker.push(|buffer| write_base_entry(entry, buffer));
         }

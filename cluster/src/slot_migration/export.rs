@@ -16,6 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::frame::{ANSWER_BYTES_MAX, Answer, Frame, VERSION};
 use super::{named, wait_saved};
 use crate::bus::Bus;
+use crate::keyspace::globals;
 use crate::node::Node;
 use crate::node::migration_job::{Job, State};
 use crate::replication::greeting::{self, GreetingError};
@@ -223,7 +224,7 @@ impl Export<'_> {
     /// Sends the entries of the slots, and new writes in between.
     async fn snapshot(&mut self) -> Result<(), ExportError> {
         for slot in self.job.slots.iter() {
-            let (cut, entries) = entries::of_slot(&self.node.keyspace, self.store, slot);
+            let (cut, entries) = entries::of_slot(&self.node.keyspace, self.store, slot, false);
             self.cuts[slot.index()] = cut;
             let mut first = true;
             for entries in entries::pieces(&entries, WRITE_BYTES) {
@@ -259,7 +260,7 @@ impl Export<'_> {
         let (cuts, output) = (&self.cuts, &mut self.output);
         for run in self.follower.take()?.runs {
             run.each(|slot, position, effect| {
-                if position >= cuts[slot.index()] {
+                if position >= cuts[slot.index()] && !globals::is_effect(effect) {
                     Frame::Effect { slot, effect }.encode(output);
                 }
             })?;
