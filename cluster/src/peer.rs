@@ -19,6 +19,8 @@ pub struct Target {
     pub port: String,
     /// The arguments of AUTH; none if the node has no password.
     pub auth: Vec<Vec<u8>>,
+    /// The number of the database that gets the keys.
+    pub database: i64,
 }
 
 /// Connections to recent targets, to be used again.

@@ -6,6 +6,7 @@ use crate::config::Config;
 use crate::config::notify::Classes;
 use crate::config::validated::EvictBy;
 use crate::keyspace::clock::{self, Lfu};
+use crate::keyspace::database::Database;
 use crate::keyspace::entry::Entry;
 use crate::keyspace::sieve::UNVISITED;
 
@@ -28,6 +29,12 @@ pub struct Clock {
     pub hot_keys_ratio: u32,
     /// Length from which new strings are compressed, bytes.
     pub compress_from_bytes: usize,
+    /// The database of the client.
+    pub database: Database,
+    /// Number of databases.
+    pub databases: u16,
+    /// True if the node is in cluster mode.
+    pub is_cluster: bool,
 }
 
 impl Clock {
@@ -45,6 +52,9 @@ impl Clock {
             keeps_expired: false,
             hot_keys_ratio: config.hot_keys_ratio,
             compress_from_bytes: config.compress_from_bytes,
+            database: Database::FIRST,
+            databases: config.databases as u16,
+            is_cluster: config.cluster_enabled,
         }
     }
 

@@ -45,9 +45,6 @@ pub enum CommandError {
     /// The client has not authenticated.
     #[error("NOAUTH Authentication required.")]
     NoAuth,
-    /// The client selected a database that does not exist. It may have ignored the error then.
-    #[error("ERR this connection has selected a database that does not exist: there is one, SELECT 0")]
-    NoDatabase,
     /// A RESP2 client with subscriptions may not run this command.
     #[error(
         "ERR Can't execute '{0}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"

@@ -1,5 +1,7 @@
 //! The keyspace as a command sees it, under the locks that the command holds.
 
+mod databases;
+
 use shared::slot::Slot;
 
 use super::notify::{self, Event, Touch};

@@ -9,12 +9,14 @@
 //!   effects that are handled after the command.
 //! - [`clock`]: the time, as a command sees it; [`deadline`]: times to live; [`float`]: parsing of floats;
 //!   [`long_double`]: sums of them.
+//! - `database`: requests in numbered databases.
 //! - [`notify`]: keyspace notifications. `collection`: shared parts of the commands on collections.
 //! - One module for each group of commands, with its rows in `COMMANDS`.
 
 pub mod args;
 pub mod clock;
 pub mod collection;
+mod database;
 pub mod deadline;
 pub mod error;
 pub mod float;

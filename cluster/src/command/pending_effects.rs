@@ -77,8 +77,9 @@ pub struct PendingEffects {
     parts: Vec<(Slot, usize)>,
     /// Slots whose keys were all removed.
     pub(crate) flushed: Vec<Slot>,
-    /// The removed tables. They are dropped after the locks are released, because that takes long.
-    pub(crate) removed: Vec<Box<[SlotTable]>>,
+    /// The removed tables and entries. They are dropped after the locks are released, because that takes
+    /// long.
+    pub(crate) removed: Vec<Box<dyn Send + Sync>>,
     /// Sharded channels and messages in turn. They are sent when everything is logged.
     pub(crate) published: Keys,
     /// Effects of the current command on keys, if keyspace events are published.
@@ -184,7 +185,15 @@ impl PendingEffects {
             self.end_part(*slot);
         }
         self.flushed.extend(slots);
-        self.removed.push(removed);
+        self.removed.push(Box::new(removed));
+        self.changes += 1;
+        self.explicit = true;
+    }
+
+    /// Adds an effect on a whole slot.
+    pub(crate) fn slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
+        self.encode(words);
+        self.end_part(slot);
         self.changes += 1;
         self.explicit = true;
     }

@@ -12,6 +12,7 @@ use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::{Args, Clock, CommandSpec, Reply, Request, flag, table};
 use crate::keyspace::blocked::{BlockedClient, Wake};
+use crate::keyspace::database::Database;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 
@@ -25,13 +26,23 @@ pub struct KeyWait {
     pub keys: Vec<Box<[u8]>>,
     /// Longest time to wait, milliseconds. `None` means no limit.
     pub timeout_ms: Option<u64>,
+    spec: &'static CommandSpec,
+}
+
+impl KeyWait {
+    /// Returns the request that its connection runs again, with the names of its keys.
+    pub fn request(&self) -> Vec<u8> {
+        let BlockedClient { request, words, .. } = &*self.client;
+        let named = Database::named_request(self.spec, &Args::new(request, words, request));
+        named.map_or_else(|| request.to_vec(), |named| named.into_parts().0.into())
+    }
 }
 
 /// Adds a client to the queues of its keys.
 pub(super) fn enqueue(
     locks: &mut PartitionLocks<'_>,
     wait: WaitForKeys,
-    (spec, args): (&CommandSpec, &Args<'_>),
+    (spec, args): (&'static CommandSpec, &Args<'_>),
     slot: Option<Slot>,
     protocol: Protocol,
 ) -> KeyWait {
@@ -48,7 +59,7 @@ pub(super) fn enqueue(
     for key in &wait.keys {
         locks.partition(slot.unwrap_or_else(|| Slot::of_key(key)).partition()).blocked.add(key, &client);
     }
-    KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms }
+    KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms, spec }
 }
 
 /// Removes a client from the queues of its keys.

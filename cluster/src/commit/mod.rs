@@ -38,6 +38,7 @@ use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::spec::KeysHandler;
 use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag};
 use crate::keyspace::blocked::Wake;
+use crate::keyspace::database::Database;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 use crate::pubsub::PubSub;
@@ -50,7 +51,7 @@ pub enum Outcome {
     Blocked(KeyWait),
 }
 
-/// Runs one command on keys.
+/// Runs one command on keys. Its arguments have stored keys ([`Database::stored_request`]).
 ///
 /// # Errors
 ///
@@ -59,7 +60,7 @@ pub enum Outcome {
 pub fn run(
     node: &Node,
     effects: &mut PendingEffects,
-    (spec, handler, args): (&CommandSpec, KeysHandler, Args<'_>),
+    (spec, handler, args): (&'static CommandSpec, KeysHandler, Args<'_>),
     route: &Route,
     clock: Clock,
     reply: &mut Reply<'_>,
@@ -152,6 +153,11 @@ pub struct Transaction<'t> {
 }
 
 impl Transaction<'_> {
+    /// Sets the database of the commands that follow. Their keys must have its prefix.
+    pub fn select(&mut self, database: Database) {
+        self.clock.database = database;
+    }
+
     /// Removes a key if its deadline has passed, so that clients that watch it learn of the change.
     pub fn expire(&mut self, key: &[u8]) {
         self.effects.next_command();

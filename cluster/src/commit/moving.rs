@@ -8,9 +8,10 @@
 use shared::slot::Slot;
 
 use super::route::{self, ClientFlags, Route};
+use crate::command::keys::needs_whole_slot;
 use crate::command::notify::Event;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, Request, flag};
 use crate::keyspace::blocked::Wake;
 use crate::keyspace::{Partition, PartitionLocks, Partitions, dump};
 use crate::node::Node;
@@ -88,16 +89,27 @@ pub(super) fn may_run(
     if spec.has(flag::CHANNEL_KEYS) {
         return Ok(Decision::Run);
     }
-    if spec.has(flag::WHOLE_SLOT) && matches!(owner, Ownership::Migrating(_) | Ownership::Importing { .. }) {
-        return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
-    }
+    check_whole_slot((spec, args), slot, owner)?;
     let mut presence = Presence::default();
     presence.look(locks.partition(slot.partition()), spec, args, slot, clock.now_ms);
     depend_on_move(node, effects, presence.decide(slot, owner))
 }
 
-/// Does the same for a command that is queued after MULTI. It is refused now and not at EXEC, or waits for a
-/// key that is being sent.
+/// Refuses a command that needs all keys of a slot while these are on two nodes.
+fn check_whole_slot(
+    (spec, args): (&CommandSpec, &Args<'_>),
+    slot: Slot,
+    owner: Ownership,
+) -> Result<(), CommandError> {
+    if matches!(owner, Ownership::Migrating(_) | Ownership::Importing { .. }) && needs_whole_slot(spec, args)
+    {
+        return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
+    }
+    Ok(())
+}
+
+/// Decides if a command that is queued after MULTI may run here. It is refused now and not at EXEC, or waits
+/// for a key that is being sent.
 ///
 /// # Errors
 ///
@@ -115,8 +127,10 @@ pub fn check_queued(
     if node.view.is_mine(*slot) {
         return Ok(());
     }
+    let stored = clock.database.stored_request(spec, args);
+    let args = stored.as_ref().map_or(*args, Request::args);
     let mut locks = PartitionLocks::One(node.keyspace.lock(slot.partition()));
-    match may_run(node, effects, &mut locks, (spec, args), *slot, clock)? {
+    match may_run(node, effects, &mut locks, (spec, &args), *slot, clock)? {
         Decision::Run => Ok(()),
         Decision::WaitForKey(_) => Err(CommandError::InTransfer(*slot)),
     }
@@ -136,6 +150,7 @@ pub(super) fn may_run_all<'q>(
     let mut presence = Presence::default();
     for (spec, args) in queue {
         route::serves_owned(&config, &node.view, (slot, owner), spec.flags, ROUTED)?;
+        check_whole_slot((spec, &args), slot, owner)?;
         if !spec.has(flag::CHANNEL_KEYS) {
             let partition = locks.partition(slot.partition());
             presence.look(partition, spec, &args, slot, clock.now_ms);
@@ -183,7 +198,7 @@ pub struct KeysInTransit<'s> {
 
 /// A key that is being sent to another node.
 pub struct KeyInTransit {
-    /// Its name.
+    /// Its stored key.
     pub key: Box<[u8]>,
     /// Its value in the format of RESTORE.
     pub dump: Vec<u8>,

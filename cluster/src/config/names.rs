@@ -8,7 +8,6 @@
 //!
 //! - `appendonly`: a node keeps its data.
 //! - `bind`: the value in the redis.conf that is shipped with redis-server.
-//! - `databases`: there is one.
 //! - `io-threads`: 0 means one for each core but one.
 //! - `save`: there are no RDB files.
 //! - `enable-debug-command`: DEBUG does no harm here.
@@ -17,6 +16,7 @@
 use shared::limits::BULK_BYTES_MAX;
 
 use super::kind::Kind::{self, Bool, Events, Int, Memory, OneOf, OutputLimits, Save, Text, Words};
+use crate::keyspace::database::Database;
 
 /// Time at which a setting may change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -132,6 +132,7 @@ pub static ROWS: &[Row] = &[
     Row("cluster-announce-port", Int(0, 65_535), "0", Live, Works),
     Row("cluster-announce-tls-port", Int(0, 65_535), "0", Live, Works),
     Row("cluster-config-file", Text, "nodes.conf", Start, Works),
+    Row("cluster-databases", Int(1, Database::COUNT_MAX as i64), "1", Start, Works),
     Row("cluster-enabled", Bool, "no", Start, Works),
     Row("cluster-link-sendbuf-limit", Memory(i64::MAX as u64), "0", Live, Tuning("what waits for another node has a fixed bound")),
     Row("cluster-migration-barrier", Int(0, I32), "1", Live, Works),
@@ -147,7 +148,7 @@ pub static ROWS: &[Row] = &[
     Row("crash-log-enabled", Bool, "no", Live, Tuning(NO_CRASH_LOG)),
     Row("crash-memcheck-enabled", Bool, "no", Live, Tuning(NO_CRASH_LOG)),
     Row("daemonize", Bool, "no", Start, Works),
-    Row("databases", Int(1, I32), "1", Start, Idle("there is one database: SELECT of another one is refused, and so are commands on keys after it")),
+    Row("databases", Int(1, Database::COUNT_MAX as i64), "16", Start, Works),
     Row("dbfilename", Text, "dump.rdb", Start, Works),
     Row("dir", Text, ".", Start, Works),
     Row("disable-thp", Bool, "no", Start, Tuning("transparent huge pages stay as the system has them")),

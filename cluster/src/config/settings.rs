@@ -174,9 +174,9 @@ mod tests {
     #[test]
     fn what_is_not_done_keeps_its_default_or_is_refused() {
         let mut settings = Settings::default();
-        assert_eq!(settings.take("databases", &["1"]), Ok(None));
-        assert!(settings.take("databases", &["16"]).unwrap().is_some());
-        assert_eq!(settings.get("databases"), Some("1"));
+        assert_eq!(settings.take("shutdown-timeout", &["10"]), Ok(None));
+        assert!(settings.take("shutdown-timeout", &["16"]).unwrap().is_some());
+        assert_eq!(settings.get("shutdown-timeout"), Some("10"));
         assert!(settings.put("unixsocket", &["/tmp/socket"]).is_err());
     }
 

@@ -147,6 +147,8 @@ pub struct Config {
     pub cluster_allow_pubsubshard_when_down: bool,
     /// True if the node forwards commands on slots of other nodes to them.
     pub cluster_proxy: bool,
+    /// Number of databases: `cluster-databases` in cluster mode, otherwise `databases`.
+    pub databases: usize,
     /// IP address announced to other nodes. `None` means the one that they see.
     pub cluster_announce_ip: Option<IpAddr>,
     /// Hostname announced to clients.
@@ -326,6 +328,8 @@ impl Config {
             cluster_allow_reads_when_down: yes("cluster-allow-reads-when-down"),
             cluster_allow_pubsubshard_when_down: yes("cluster-allow-pubsubshard-when-down"),
             cluster_proxy: yes("cluster-proxy") && yes("cluster-enabled"),
+            databases: number(if yes("cluster-enabled") { "cluster-databases" } else { "databases" })
+                as usize,
             cluster_announce_ip,
             cluster_announce_hostname: hostname,
             cluster_preferred_endpoint: match text("cluster-preferred-endpoint-type") {

@@ -12,7 +12,7 @@ use shared::slot::crc16;
 const MARK: [u8; 4] = [0xff, 0xdb, 0xc0, 0xfe];
 
 /// Length of a prefix: the mark, the number in two bytes, a filler, and the CRC-16 of these.
-const PREFIX_BYTES: usize = MARK.len() + 5;
+pub const PREFIX_BYTES: usize = MARK.len() + 5;
 
 /// The number of a database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -39,7 +39,7 @@ impl Database {
     /// like a prefixed key gets one.
     #[inline]
     pub fn stores_as_named(self, name: &[u8]) -> bool {
-        self == Database::FIRST && !name.starts_with(&MARK)
+        self == Database::FIRST && !has_prefix(name)
     }
 
     /// Returns the stored key for the name that a client uses in this database.
@@ -52,11 +52,18 @@ impl Database {
     #[inline]
     pub fn split(stored: &[u8]) -> (Database, &[u8]) {
         match stored.split_first_chunk::<PREFIX_BYTES>() {
-            Some((&[.., high, low, _, _, _], name)) if stored.starts_with(&MARK) => {
+            Some((&[.., high, low, _, _, _], name)) if has_prefix(stored) => {
                 (Database(u16::from(high & 0x7f) << 7 | u16::from(low & 0x7f)), name)
             }
             _ => (Database::FIRST, stored),
         }
+    }
+
+    /// Returns the name of a stored key, if the key is in this database.
+    #[inline]
+    pub fn name_of(self, stored: &[u8]) -> Option<&[u8]> {
+        let (database, name) = Database::split(stored);
+        (database == self).then_some(name)
     }
 
     fn prefix(self) -> [u8; PREFIX_BYTES] {
@@ -68,6 +75,13 @@ impl Database {
         };
         (0..b'{').map(with).find(|prefix| !prefix.contains(&b'{')).unwrap_or_default()
     }
+}
+
+/// Returns true if a key begins with a prefix. The CRC counts too, so that random keys in folders from before
+/// the databases stay in database 0.
+#[inline]
+fn has_prefix(key: &[u8]) -> bool {
+    key.first_chunk::<PREFIX_BYTES>().is_some_and(|prefix| prefix.starts_with(&MARK) && crc16(prefix) == 0)
 }
 
 #[cfg(test)]

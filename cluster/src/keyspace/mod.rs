@@ -6,7 +6,8 @@
 //! - [`slot_table`]: the keys of one slot; [`lines`]: a hash table made of cache lines.
 //! - [`entry`]: one key with its value; [`dump`]: entries as bytes; [`digest`]: digests of them; [`clock`]:
 //!   their access clocks; `compression`: long strings in less memory.
-//! - [`database`]: numbered databases, as prefixes of keys.
+//! - [`database`]: numbered databases, as prefixes of keys; [`database_sizes`]: their numbers of keys;
+//!   `whole_database`: changes of all their keys.
 //! - [`globals`]: values that belong to no slot.
 //! - [`prefetch`]: prefetches memory for look-ups.
 //! - [`value`]: the types of values that are not strings.
@@ -18,6 +19,7 @@ pub mod blocked;
 pub mod clock;
 mod compression;
 pub mod database;
+pub mod database_sizes;
 pub mod digest;
 pub mod dump;
 pub mod entry;
@@ -32,7 +34,9 @@ pub mod tracking;
 pub mod value;
 pub mod watch;
 pub mod wheel;
+mod whole_database;
 
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -40,6 +44,9 @@ use foldhash::quality::FixedState;
 use parking_lot::{Mutex, MutexGuard};
 use shared::limits::PARTITIONS;
 use shared::slot::Slot;
+
+use self::database::Database;
+use self::database_sizes::Size;
 
 pub use locks::{PartitionLocks, Partitions};
 pub use partition::{Partition, PartitionStats, SlotKeys};
@@ -138,9 +145,25 @@ impl Keyspace {
         self.len() == 0
     }
 
-    /// Returns the number of keys in a slot, without those that are being sent to another node.
-    pub fn count_in_slot(&self, slot: Slot) -> usize {
-        self.lock(slot.partition()).count_in_slot(slot)
+    /// Returns the sizes of the databases that have keys. It takes no lock of a partition.
+    pub fn database_sizes(&self) -> BTreeMap<Database, Size> {
+        let mut sums = BTreeMap::<Database, Size>::new();
+        for (database, size) in self.stats().flat_map(PartitionStats::database_sizes) {
+            let sum = sums.entry(database).or_default();
+            sum.keys += size.keys;
+            sum.volatile += size.volatile;
+        }
+        sums
+    }
+
+    /// Returns the number of keys of a database in a slot, without those that are being sent to another node.
+    pub fn count_in_slot(&self, slot: Slot, database: Database) -> usize {
+        let partition = self.lock(slot.partition());
+        match partition.len_of(database) {
+            0 => 0,
+            len if len == partition.len() => partition.count_in_slot(slot),
+            _ => names_in_slot(&partition, slot, database).count(),
+        }
     }
 
     /// Returns true if keys of a slot are being sent to another node.
@@ -148,19 +171,22 @@ impl Keyspace {
         self.lock(slot.partition()).in_transit.iter().any(|key| Slot::of_key(key) == slot)
     }
 
-    /// Returns up to `limit` keys of a slot, without those that are being sent to another node.
-    pub fn keys_in_slot(&self, slot: Slot, limit: usize) -> Vec<Box<[u8]>> {
+    /// Returns the names of up to `limit` keys of a database in a slot, without those that are being sent to
+    /// another node.
+    pub fn keys_in_slot(&self, slot: Slot, database: Database, limit: usize) -> Vec<Box<[u8]>> {
         let partition = self.lock(slot.partition());
-        let stays = |key: &&[u8]| partition.in_transit.iter().all(|other| **other != **key);
-        partition
-            .table(slot)
-            .iter()
-            .map(|entry| entry.key())
-            .filter(stays)
-            .take(limit)
-            .map(Box::from)
-            .collect()
+        names_in_slot(&partition, slot, database).take(limit).map(Box::from).collect()
     }
+}
+
+fn names_in_slot(partition: &Partition, slot: Slot, database: Database) -> impl Iterator<Item = &[u8]> {
+    let stays = |key: &&[u8]| partition.in_transit.iter().all(|other| **other != **key);
+    partition
+        .table(slot)
+        .iter()
+        .map(|entry| entry.key())
+        .filter(stays)
+        .filter_map(move |key| database.name_of(key))
 }
 
 /// A locked partition. Unlocking publishes its statistics.
@@ -172,7 +198,7 @@ pub struct Locked<'k> {
 impl Drop for Locked<'_> {
     #[inline]
     fn drop(&mut self) {
-        self.stats.publish(&self.guard);
+        self.stats.publish(&mut self.guard);
     }
 }
 

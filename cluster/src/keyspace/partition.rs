@@ -2,11 +2,14 @@
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
 use shared::limits::{PARTITIONS, SLOTS};
 use shared::slot::Slot;
 
 use super::KeyHasher;
 use super::blocked::BlockedClients;
+use super::database::Database;
+use super::database_sizes::{self, DatabaseSizes, Size};
 use super::entry::{Deadline, Entry, NEVER};
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
@@ -26,6 +29,7 @@ pub struct Partition {
     memory: usize,
     /// Number of keys with a deadline.
     volatile: usize,
+    sizes: DatabaseSizes,
     /// Deadlines of the keys.
     wheel: Wheel,
     /// Order of the keys, while the policy is `allkeys-sieve`. Each key has at least one ticket.
@@ -68,6 +72,7 @@ impl Partition {
             keys: 0,
             memory: 0,
             volatile: 0,
+            sizes: DatabaseSizes::default(),
             wheel: Wheel::new(now_ms),
             sieve: None,
             hits: 0,
@@ -185,6 +190,7 @@ impl Partition {
         self.keys -= 1;
         self.memory -= entry.memory();
         self.volatile -= usize::from(entry.deadline() != NEVER);
+        self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
         Some(entry)
     }
 
@@ -228,6 +234,9 @@ impl Partition {
     #[inline]
     fn deadline_changed(&mut self, slot: Slot, key: &[u8], old: u64, new: u64) {
         self.volatile = self.volatile + usize::from(new != NEVER) - usize::from(old != NEVER);
+        if (new == NEVER) != (old == NEVER) {
+            self.sizes.add(key, 0, if new == NEVER { -1 } else { 1 });
+        }
         if new != NEVER && new != old {
             self.schedule_expiry(slot, self.hash(key), new);
         }
@@ -272,6 +281,7 @@ impl Partition {
         self.keys += 1;
         self.memory += entry.memory();
         self.volatile += usize::from(entry.deadline() != NEVER);
+        self.sizes.add(entry.key(), 1, isize::from(entry.deadline() != NEVER));
         let hash = self.hash(entry.key());
         let hasher = self.hasher;
         let deadline = entry.deadline();
@@ -350,6 +360,7 @@ impl Partition {
             .for_each(|key| self.watched.changed(key));
         self.tracked.invalidate_slots(|_| true);
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
+        self.sizes.clear();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
         let empty = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::new()).collect();
         std::mem::replace(&mut self.tables, empty)
@@ -363,6 +374,7 @@ impl Partition {
             self.keys -= 1;
             self.memory -= entry.memory();
             self.volatile -= usize::from(entry.deadline() != NEVER);
+            self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
             self.watched.changed(entry.key());
         }
         table
@@ -414,6 +426,12 @@ impl Partition {
         self.keys
     }
 
+    /// Returns the number of keys of a database.
+    pub fn len_of(&self, database: Database) -> usize {
+        let mut sizes = database_sizes::all(Size { keys: self.keys, volatile: 0 }, &self.sizes.others);
+        sizes.find(|(known, _)| *known == database).map_or(0, |(_, size)| size.keys)
+    }
+
     /// Returns true if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.keys == 0
@@ -437,12 +455,20 @@ pub struct PartitionStats {
     expired: AtomicU64,
     /// [`Partition::sieve_len`]. Without a queue, unlocking does not store it.
     sieve: [AtomicUsize; 2],
+    /// The sizes of the databases beside the first one. While they change, so do `keys` and `volatile`.
+    others: Mutex<Vec<(Database, Size)>>,
 }
 
 impl PartitionStats {
     /// Publishes the statistics. Only the holder of the lock calls this, so plain stores are enough.
     #[inline]
-    pub(super) fn publish(&self, partition: &Partition) {
+    pub(super) fn publish(&self, partition: &mut Partition) {
+        let _others = partition.sizes.changed.then(|| {
+            partition.sizes.changed = false;
+            let mut others = self.others.lock();
+            others.clone_from(&partition.sizes.others);
+            others
+        });
         self.keys.store(partition.keys, Ordering::Relaxed);
         self.memory.store(partition.memory, Ordering::Relaxed);
         self.volatile.store(partition.volatile, Ordering::Relaxed);
@@ -473,6 +499,12 @@ impl PartitionStats {
     /// Returns the number of keys with a deadline.
     pub fn volatile(&self) -> usize {
         self.volatile.load(Ordering::Relaxed)
+    }
+
+    /// Returns the sizes of the databases that have keys.
+    pub fn database_sizes(&self) -> Vec<(Database, Size)> {
+        let others = self.others.lock();
+        database_sizes::all(Size { keys: self.keys(), volatile: self.volatile() }, &others).collect()
     }
 
     /// Returns the number of look-ups that found their key.

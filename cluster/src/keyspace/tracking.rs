@@ -2,12 +2,15 @@
 //!
 //! A client is told once, at the next change of a key that it has read. It may always be told without a
 //! change. So whenever the node cannot or will not remember a key, it tells the clients and forgets it.
+//! As in Redis, keys are tracked by their names, whatever their database.
 
 use std::collections::BTreeMap;
 use std::sync::Weak;
 
 use shared::limits::TRACKED_READS_PER_PARTITION_MAX;
 use shared::slot::Slot;
+
+use super::database::Database;
 
 /// Bytes of a key that count as one more read.
 const BYTES_PER_READ: usize = 128;
@@ -43,11 +46,11 @@ impl Tracked {
         self.slots.entry(slot).or_default().entry(key.into()).or_default().push(tracker);
     }
 
-    /// Tells the clients that have read a key that it has changed.
+    /// Tells the clients that have read a stored key that it has changed.
     #[inline]
     pub fn changed(&mut self, slot: Slot, key: &[u8]) {
         if self.reads > 0 {
-            self.invalidate(slot, key);
+            self.invalidate(slot, Database::split(key).1);
         }
     }
 

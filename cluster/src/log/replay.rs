@@ -1,7 +1,8 @@
 //! Restores the keyspace from the log.
 //!
 //! An effect is one or more requests as RESP arrays. The same handlers run them as when they came, with a
-//! clock that lets no key expire, because every removal was logged.
+//! clock that lets no key expire, because every removal was logged. `FLUSHALL`, `FLUSHDB database` and
+//! `SWAPDB` concern only the slot that they are logged for.
 //!
 //! An entry of a base has these parts:
 //!
@@ -16,17 +17,22 @@ use std::cell::RefCell;
 use std::ops::Range;
 
 use persistence::Replay;
+use shared::limits::BULK_BYTES_MAX;
 use shared::resp::Protocol;
-use shared::resp::request::{Decoded, decode};
+use shared::resp::request::{Bounds, Decoded, decode_within};
 use shared::slot::Slot;
 
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, Reply, table};
+use crate::keyspace::database::{Database, PREFIX_BYTES};
 use crate::keyspace::entry::Entry;
 use crate::keyspace::globals::{self, Global};
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
+
+/// A stored key may be longer than any word of a client.
+const BOUNDS: Bounds = Bounds { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..Bounds::AUTHENTICATED };
 
 thread_local! {
     static BUFFERS: RefCell<(PendingEffects, Vec<u8>, Vec<Range<usize>>)> = RefCell::default();
@@ -112,7 +118,7 @@ impl KeyspaceReplay<'_> {
         BUFFERS.with_borrow_mut(|(effects, reply, words)| {
             let mut at = 0;
             while at < effect.len() {
-                match decode(&effect[at..], words) {
+                match decode_within(&BOUNDS, &effect[at..], words) {
                     Ok(Decoded::Request { consumed }) if !words.is_empty() => {
                         let args = Args::new(&effect[at..], words, &[]);
                         self.run(locks, slot, args, (effects, reply))?;
@@ -141,12 +147,23 @@ impl KeyspaceReplay<'_> {
             self.keyspace.globals.set(Global::named(args.at(1)).ok_or("a global is unknown")?, args.at(2));
             return Ok(());
         }
+        // The log may name a database that the settings do not allow any more.
+        let database =
+            |at| Database::parse(&args, at, Database::COUNT_MAX).map_err(|error| error.to_string());
+        if args.is(0, "flushdb") {
+            drop(locks.partition(slot.partition()).take_database(slot, database(1)?));
+            return Ok(());
+        }
+        if args.is(0, "swapdb") {
+            locks.partition(slot.partition()).swap_databases(slot, database(1)?, database(2)?);
+            return Ok(());
+        }
         let Some(command) = table::find(args.at(0)).filter(|command| command.spec.takes(args.len())) else {
             return Err(format!("no command on keys is called {name}"));
         };
         out.clear();
         effects.start(false);
-        let clock = Clock { now_ms: 0, ..self.clock };
+        let clock = Clock { now_ms: 0, databases: Database::COUNT_MAX as u16, ..self.clock };
         let context = KeyContext::new(locks, effects, Some(slot), clock, (false, false), self.pubsub);
         // A command that changed something and then failed was logged too, and fails again in the same way.
         // No command should do that.

@@ -29,6 +29,8 @@ pub struct Client {
     pub name: Mutex<String>,
     /// CLIENT SETINFO: name and version of its library.
     pub library: Mutex<(String, String)>,
+    /// The number of its database.
+    pub database: AtomicUsize,
     /// CLIENT NO-EVICT.
     pub no_evict: AtomicBool,
     /// CLIENT TRACKING.
@@ -102,6 +104,7 @@ impl Clients {
             last_ms: AtomicU64::new(now_ms),
             name: Mutex::default(),
             library: Mutex::default(),
+            database: AtomicUsize::new(0),
             no_evict: AtomicBool::new(false),
             tracks: AtomicBool::new(false),
             outbox: Arc::new(Outbox::new(id)),

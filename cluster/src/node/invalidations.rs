@@ -9,10 +9,14 @@ use shared::limits::INVALIDATIONS_MAX;
 use shared::rt::rng;
 use tokio::sync::Notify;
 
+use crate::keyspace::database::Database;
+
 /// The removal of all keys of the cluster that match a pattern.
 pub struct Invalidation {
     /// A random name, so that a restarted node does not take an old name for one of its own.
     pub id: String,
+    /// The database of the keys.
+    pub database: Database,
     /// The glob pattern.
     pub pattern: Vec<u8>,
     /// Address of the client that started it.
@@ -97,7 +101,13 @@ pub struct Invalidations {
 
 impl Invalidations {
     /// Queues an invalidation and returns its id. Returns `None` if too many have not ended yet.
-    pub fn add(&self, pattern: &[u8], peer: SocketAddr, local: SocketAddr) -> Option<String> {
+    pub fn add(
+        &self,
+        database: Database,
+        pattern: &[u8],
+        peer: SocketAddr,
+        local: SocketAddr,
+    ) -> Option<String> {
         let mut all = self.all.lock();
         if all.len() >= INVALIDATIONS_MAX {
             let ended = all.iter().position(|old| old.state().has_ended())?;
@@ -106,6 +116,7 @@ impl Invalidations {
         let (id, pattern) = (format!("{:016x}", rng::random_u64()), pattern.to_vec());
         all.push_back(Arc::new(Invalidation {
             id: id.clone(),
+            database,
             pattern,
             peer,
             local,

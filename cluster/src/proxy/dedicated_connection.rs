@@ -6,12 +6,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use shared::client::connection::{Connection, Failure, Replies as _};
 use shared::limits::PROXY_DEDICATED_MAX;
+use shared::resp::write;
 use shared::rt::time::{self, Instant};
 use tokio::io::AsyncWriteExt;
 
 use super::mode::Mode;
 use super::replies::Replies;
 use super::{owner, pool};
+use crate::keyspace::database::Database;
 use crate::node::Node;
 
 /// A connection that belongs to one client.
@@ -73,6 +75,23 @@ impl DedicatedConnection {
     /// True if the owner has neither closed it nor sent anything.
     pub(super) fn is_quiet(&self) -> bool {
         self.connection.is_quiet()
+    }
+
+    /// Returns the connection in this database, or `None` if the owner does not select it in time. A client
+    /// may change its database after WATCH.
+    pub(super) async fn in_database(
+        mut self,
+        node: &Node,
+        database: Database,
+        deadline: Instant,
+    ) -> Option<DedicatedConnection> {
+        if self.mode.database != database {
+            let mut request = Vec::new();
+            write::request(&mut request, &["SELECT", &database.number().to_string()]);
+            let replies = self.ask(node, &request, 1, Some(deadline)).await.ok()?;
+            self.mode.database = (replies.last() == b"+OK\r\n").then_some(database)?;
+        }
+        Some(self)
     }
 
     /// Sends requests, and waits for their replies until the deadline. Without a deadline, it waits until the

@@ -164,8 +164,11 @@ impl Run<'_> {
                 Err(error) => Done::error(&error),
             };
         };
-        if let Some(mut connection) = watch.connection.take() {
-            let deadline = Instant::now() + request_timeout(&self.node.config());
+        let deadline = Instant::now() + request_timeout(&self.node.config());
+        if let Some(connection) = watch.connection.take()
+            && let Some(mut connection) =
+                connection.in_database(self.node, self.mode.database, deadline).await
+        {
             let answered = connection.ask(self.node, request, 1, Some(deadline)).await;
             watch.connection = answered.is_ok_and(|replies| replies.last() == ok).then_some(connection);
         }
@@ -178,8 +181,10 @@ impl Run<'_> {
         let mut nothing = Vec::new();
         write::null_array(&mut nothing, self.mode.protocol);
         let nothing = Done { reply: nothing, ..Done::default() };
-        let Some(mut connection) = watch.connection else { return nothing };
+        let Some(connection) = watch.connection else { return nothing };
         let deadline = Instant::now() + request_timeout(&self.node.config());
+        let selected = connection.in_database(self.node, self.mode.database, deadline).await;
+        let Some(mut connection) = selected else { return nothing };
         match connection.ask(self.node, request, requests, Some(deadline)).await {
             Ok(replies) if replies.redirect(0, requests).is_some() => nothing,
             Ok(replies) => {

@@ -3,6 +3,7 @@
 use shared::resp::Protocol;
 
 use crate::config::Consistency;
+use crate::keyspace::database::Database;
 
 /// The settings of a session that change its replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,16 +14,19 @@ pub struct Mode {
     pub consistency: Consistency,
     /// CLIENT NO-TOUCH.
     pub no_touch: bool,
+    /// SELECT.
+    pub database: Database,
 }
 
 impl Mode {
     /// A different number for each mode.
-    pub(super) fn code(self) -> u8 {
+    pub(super) fn code(self) -> usize {
         let consistency = match self.consistency {
             Consistency::One => 0,
             Consistency::Quorum => 1,
             Consistency::All => 2,
         };
-        consistency << 2 | u8::from(self.protocol == Protocol::Resp3) << 1 | u8::from(self.no_touch)
+        let resp3 = usize::from(self.protocol == Protocol::Resp3);
+        self.database.number() << 4 | consistency << 2 | resp3 << 1 | usize::from(self.no_touch)
     }
 }

@@ -11,6 +11,7 @@ use shared::rt::time::{self, Duration, Instant};
 
 use super::mode::Mode;
 use super::replies::Replies;
+use crate::keyspace::database::Database;
 use crate::node::Node;
 
 /// Least and longest time for opening a connection, milliseconds. Between these limits, it is the node
@@ -86,6 +87,9 @@ pub(super) async fn connect(
     say(&["CLIENT", "CONSISTENCY", mode.consistency.name()]);
     if mode.no_touch {
         say(&["CLIENT", "NO-TOUCH", "ON"]);
+    }
+    if mode.database != Database::FIRST {
+        say(&["SELECT", &mode.database.number().to_string()]);
     }
     write::request(&mut request, &["CLIENT", "ID"]);
     write::request(&mut request, &["CLIENT", "PROXY", if is_shared { "SHARED" } else { "ON" }]);

@@ -23,7 +23,7 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 const RECONNECT: Duration = Duration::from_millis(50);
 
 /// Owner, mode, and number of the link.
-type Key = (SocketAddr, u8, u64);
+type Key = (SocketAddr, usize, u64);
 
 #[derive(Default)]
 struct Pool {

@@ -194,7 +194,8 @@ impl<'b> RequestBatch<'b> {
             },
             Ok((_, route)) if self.is_barred(&route) => return Ran::Later,
             Ok((found, route)) if session.transaction.is_some() && !found.spec.has(flag::NOT_QUEUED) => {
-                match commit::check_queued(self.node, effects, (found.spec, &args), &route, self.clock) {
+                let clock = Clock { database: session.next_database(), ..self.clock };
+                match commit::check_queued(self.node, effects, (found.spec, &args), &route, clock) {
                     Ok(()) => self.queue(found, &args, session, &mut reply),
                     Err(error @ CommandError::InTransfer(_)) => Err(error),
                     // This EXEC will be forwarded.
@@ -276,10 +277,12 @@ impl<'b> RequestBatch<'b> {
                 tracking.reads(self.node, queued.spec, &request.args());
             }
         }
-        let clock = Clock { no_touch: session.no_touch, ..self.clock };
+        let clock = Clock { no_touch: session.no_touch, database: session.database, ..self.clock };
         let result = match found.handler {
             Handler::Keys(handler) => {
                 self.dependencies.keys |= !self.node.replication.is_replica();
+                let stored = session.database.stored_request(found.spec, &args);
+                let args = stored.as_ref().map_or(args, Request::args);
                 match commit::run(self.node, effects, (found.spec, handler, args), route, clock, reply) {
                     Ok(Outcome::Done) => Ok(Ran::Done),
                     Ok(Outcome::Blocked(wait)) if session.never_blocks() => {
@@ -343,9 +346,7 @@ impl<'b> RequestBatch<'b> {
         reply: &mut Reply<'_>,
     ) -> Result<Ran, CommandError> {
         let Some(transaction) = &mut session.transaction else { return Ok(Ran::Done) };
-        // There is only database 0. After a refused SELECT, the commands that follow would use the wrong one.
-        let selects_0 = found.spec.name == "select" && args.int(1) == Ok(0);
-        if found.spec.has(flag::NO_MULTI) && !selects_0 {
+        if found.spec.has(flag::NO_MULTI) {
             transaction.failed = true;
             self.node.stats.command_rejected(found.index);
             return Err(CommandError::text("ERR Command not allowed inside a transaction"));
@@ -361,6 +362,7 @@ impl<'b> RequestBatch<'b> {
             tracing::warn!(id = session.client.id, "a transaction outgrew client-query-buffer-limit");
             return Ok(Ran::Close);
         }
+        transaction.database = transaction::selected(found, args, &self.config).or(transaction.database);
         transaction.queue.push((found, request));
         reply.simple("QUEUED");
         Ok(Ran::Done)
@@ -438,9 +440,6 @@ impl<'b> RequestBatch<'b> {
         }
         if !session.authenticated && !spec.has(flag::NO_AUTH) {
             return Err(CommandError::NoAuth);
-        }
-        if session.in_no_database && matches!(found.handler, Handler::Keys(_)) {
-            return Err(CommandError::NoDatabase);
         }
         let readonly = session.flags.readonly && session.consistency == Consistency::One;
         let flags = ClientFlags { readonly, ..session.flags };

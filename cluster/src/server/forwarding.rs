@@ -381,7 +381,12 @@ impl RequestBatch<'_> {
 
 /// The mode of replies that a session wants.
 fn mode(session: &Session) -> Mode {
-    Mode { protocol: session.protocol, consistency: session.consistency, no_touch: session.no_touch }
+    Mode {
+        protocol: session.protocol,
+        consistency: session.consistency,
+        no_touch: session.no_touch,
+        database: session.database,
+    }
 }
 
 /// True if a command of a transaction has the same result on another node, and does not change the state of

@@ -96,6 +96,7 @@ impl Round<'_> {
         if node.log.store().is_some() && node.config().consistency == Consistency::One {
             client.ask_for(Consistency::Quorum).await?;
         }
+        client.call(&[b"SELECT", self.invalidation.database.number().to_string().as_bytes()]).await?;
         let (steps, mut requests) = (self.open.len().min(INVALIDATION_SLOTS_PER_ROUND), Vec::new());
         for slot in self.open.range(..steps) {
             let words = [&b"DELMATCH"[..], &slot.key, &slot.cursor, &self.invalidation.pattern];

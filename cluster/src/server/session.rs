@@ -15,6 +15,7 @@ use crate::command::Request;
 use crate::commit::route::ClientFlags;
 use crate::config::Consistency;
 use crate::keyspace::Keyspace;
+use crate::keyspace::database::Database;
 use crate::keyspace::watch::WatchFlag;
 use crate::node::clients::Client;
 use crate::proxy::claim::Written;
@@ -61,8 +62,8 @@ pub struct Session {
     pub written: Written,
     /// Largest number of its requests that are forwarded together.
     pub forwarded_together_max: usize,
-    /// True if it selected a database that does not exist.
-    pub in_no_database: bool,
+    /// Its database. [`Session::select`] changes it.
+    pub database: Database,
     /// CLIENT NO-TOUCH: its reads do not count as use of a key.
     pub no_touch: bool,
     /// Set after CLIENT TRACKING ON.
@@ -89,6 +90,8 @@ pub struct Transaction {
     pub queue: Vec<(Found, Request)>,
     /// Size of the requests, bytes.
     pub bytes: usize,
+    /// The database after the last queued SELECT that will succeed.
+    pub database: Option<Database>,
     /// True if a request was refused. EXEC will then refuse all.
     pub failed: bool,
 }
@@ -98,7 +101,7 @@ pub struct Transaction {
 pub struct Watch {
     /// Set when one of them was changed.
     pub flag: WatchFlag,
-    /// The keys.
+    /// The stored keys.
     pub keys: Vec<Box<[u8]>>,
     /// Watched keys on another node.
     pub remote: Option<RemoteWatch>,
@@ -144,7 +147,7 @@ impl Session {
             always_forwards: false,
             written: Written::default(),
             forwarded_together_max: PROXY_BATCH_REQUESTS_MAX,
-            in_no_database: false,
+            database: Database::FIRST,
             no_touch: false,
             tracking: None,
         }
@@ -190,6 +193,17 @@ impl Session {
         let since = *self.waiting_since.get_or_insert_with(Instant::now);
         let until = since + Duration::from_millis(TRANSFER_WAIT_MS);
         (Instant::now() < until).then_some(until)
+    }
+
+    /// Changes its database.
+    pub fn select(&mut self, database: Database) {
+        self.database = database;
+        self.client.database.store(database.number(), Ordering::Relaxed);
+    }
+
+    /// The database in which its next request will run, also if that is queued.
+    pub fn next_database(&self) -> Database {
+        self.transaction.as_ref().and_then(|transaction| transaction.database).unwrap_or(self.database)
     }
 
     /// Turns CLIENT TRACKING on or off.

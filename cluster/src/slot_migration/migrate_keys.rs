@@ -18,6 +18,7 @@ use tokio::sync::oneshot;
 
 use crate::command::CommandError;
 use crate::commit::{KeyInTransit, KeysInTransit};
+use crate::keyspace::database::Database;
 use crate::node::Node;
 use crate::peer::Target;
 use crate::slot_migration::{settled, wait_moves_known};
@@ -29,7 +30,7 @@ const BATCH_KEYS_MAX: usize = 128;
 pub struct Migration {
     /// The other node.
     pub target: Target,
-    /// The keys. Those that do not exist here are left out.
+    /// The stored keys. Those that do not exist here are left out.
     pub keys: Vec<Box<[u8]>>,
     /// Longest time without an answer from the other node.
     pub timeout: Duration,
@@ -115,10 +116,12 @@ async fn connect(node: &Node, migration: &Migration) -> Result<Connection, Comma
     let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(writing)?;
     let opened = Connection::open(&target.host, port, tls.as_ref(), deadline).await;
     let mut connection = opened.map_err(writing)?;
-    if !target.auth.is_empty() {
+    let database = target.database.to_string();
+    let auth = [&b"AUTH"[..]].into_iter().chain(target.auth.iter().map(Vec::as_slice)).collect();
+    let auth: Option<Vec<&[u8]>> = (!target.auth.is_empty()).then_some(auth);
+    let select = (target.database != 0).then(|| vec![&b"SELECT"[..], database.as_bytes()]);
+    for words in [auth, select].into_iter().flatten() {
         let mut request = Vec::new();
-        let words: Vec<&[u8]> =
-            [&b"AUTH"[..]].into_iter().chain(target.auth.iter().map(Vec::as_slice)).collect();
         write::request(&mut request, &words);
         connection.write(&request, deadline).await.map_err(writing)?;
         if let Value::Error(error) = connection.read(deadline).await.map_err(reading)? {
@@ -141,7 +144,7 @@ async fn send(
     for key in in_transit.keys() {
         let name: &[u8] = if migration.asking { b"RESTORE-ASKING" } else { b"RESTORE" };
         let ttl = key.ttl_ms.to_string();
-        let mut words = vec![name, &key.key, ttl.as_bytes(), &key.dump];
+        let mut words = vec![name, Database::split(&key.key).1, ttl.as_bytes(), &key.dump];
         if migration.replace {
             words.push(b"REPLACE");
         }

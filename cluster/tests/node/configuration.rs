@@ -106,24 +106,6 @@ fn a_node_that_keeps_nothing_says_so_to_who_wants_it_saved() {
 }
 
 #[test]
-fn nothing_is_written_into_a_database_that_was_not_meant() {
-    for options in [&["--databases", "16"][..], &["--cluster-enabled", "yes"]] {
-        let server = Server::start(options);
-        let mut client = server.connect();
-        assert_eq!(get(&mut client, &["databases"])[0].1, "1");
-        let refused = client.say("SELECT 1");
-        assert!(refused.starts_with("-ERR "), "{refused}");
-        for line in ["SET k v", "GET k", "DBSIZE", "FLUSHALL"] {
-            assert!(client.say(line).contains("selected a database that does not exist"), "{line}");
-        }
-        assert_eq!((client.say("PING"), client.say("SELECT 0")), ("+PONG".into(), "+OK".into()));
-        assert_eq!(client.say("DBSIZE"), ":0");
-        client.say("SELECT 1");
-        assert_eq!((client.say("RESET"), client.say("DBSIZE")), ("+RESET".into(), ":0".into()));
-    }
-}
-
-#[test]
 fn every_name_of_redis_is_taken_and_answered() {
     let folder = TempFolder::new("names");
     let redis = shared::testing::Node::redis(folder.path(), &[]);

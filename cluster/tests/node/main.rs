@@ -12,6 +12,7 @@
 //!   [`observing`], [`command_table`], [`notifications`]: commands that are not about values. [`settings`]:
 //!   each setting works or is refused.
 //! - [`conditions`]: writes that depend on the present value. [`consistency`]: the setting of that name.
+//! - [`databases`]: numbered databases.
 //! - [`http`]: the HTTP port. [`invalidation`]: removals by pattern. [`hot_keys`]: HOTKEYS.
 //! - [`tracking`]: CLIENT TRACKING. [`near_cache`]: its client in `shared`. [`compression`]: long strings.
 //! - [`expiring`], [`eviction`], [`full_disk`], [`broken_disk`], [`recovery`], [`bad_input`]: limits, damage,
@@ -51,6 +52,7 @@ mod conditions;
 mod configuration;
 mod consistency;
 mod contents;
+mod databases;
 mod differential;
 mod digests;
 mod dumps;

@@ -37,6 +37,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-announce-port", "tests/node/cluster_failover.rs"),
     ("cluster-announce-tls-port", "tests/node/cluster_tls.rs"),
     ("cluster-config-file", "tests/node/settings.rs"),
+    ("cluster-databases", "tests/node/databases.rs"),
     ("cluster-enabled", "tests/node/cluster_owning.rs"),
     ("cluster-migration-barrier", "src/engine/failover/tests/scenes.rs"),
     ("cluster-node-timeout", "tests/node/cluster_owning.rs"),
@@ -48,6 +49,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("compression-threshold", "tests/node/compression.rs"),
     ("consistency", "tests/node/consistency.rs"),
     ("daemonize", "tests/node/settings.rs"),
+    ("databases", "tests/node/databases.rs"),
     ("dbfilename", "tests/node/from_redis.rs"),
     ("dir", "tests/node/configuration.rs"),
     ("enable-debug-command", "tests/node/settings.rs"),
@@ -277,10 +279,7 @@ fn the_configuration_of_debian_starts_a_node_in_the_background_that_keeps_its_da
     let fields: Vec<_> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
     assert_eq!(fields[3], pid.trim());
     let log = fs::read_to_string(folder.path().join("log")).unwrap();
-    assert!(
-        log.contains("'databases' stays as it is") && log.contains("'appendonly' is yes all the same"),
-        "{log}"
-    );
+    assert!(log.contains("'appendonly' is yes all the same"), "{log}");
     client.send(&["SHUTDOWN"]);
     wait::until("it ends", || !Path::new(&process).exists());
     for (options, kept) in [(&[][..], ":1"), (&["--save", ""], ":0")] {

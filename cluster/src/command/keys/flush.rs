@@ -1,26 +1,40 @@
-//! FLUSHALL. It locks all partitions at once, so that it has one position in the order of every slot.
+//! FLUSHALL and FLUSHDB. They lock all partitions at once, so that they have one position in the order of
+//! every slot. Both forms of them free the memory after the locks are released.
 
 use shared::limits::PARTITIONS;
 
 use crate::command::{Args, CommandError, KeyContext, Reply};
 
-/// `FLUSHALL [ASYNC | SYNC]`, `FLUSHDB [ASYNC | SYNC]`: both forms free the memory after the locks are
-/// released.
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// `FLUSHALL [ASYNC | SYNC]`
 ///
 /// # Errors
 ///
 /// [`CommandError::Syntax`] for any other argument.
-pub fn flushall(
-    context: &mut KeyContext<'_>,
-    args: Args<'_>,
-    reply: &mut Reply<'_>,
-) -> Result<(), CommandError> {
+pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    check(&args)?;
+    (0..PARTITIONS).for_each(|index| context.flush_partition(index));
+    reply.ok();
+    Ok(())
+}
+
+/// `FLUSHDB [ASYNC | SYNC]`
+///
+/// # Errors
+///
+/// [`CommandError::Syntax`] for any other argument.
+pub fn flushdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    check(&args)?;
+    let database = context.database();
+    (0..PARTITIONS).for_each(|index| context.flush_database(index, database));
+    reply.ok();
+    Ok(())
+}
+
+fn check(args: &Args<'_>) -> Result {
     if args.len() > 2 || args.len() == 2 && !args.is(1, "async") && !args.is(1, "sync") {
         return Err(CommandError::Syntax);
     }
-    for index in 0..PARTITIONS {
-        context.flush_partition(index);
-    }
-    reply.ok();
     Ok(())
 }

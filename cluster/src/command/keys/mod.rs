@@ -4,8 +4,10 @@
 //!
 //! - [`basic`]: DEL, EXISTS, TOUCH, TYPE; [`moving`]: RENAME, COPY, DUMP, RESTORE; [`object`]: OBJECT.
 //! - [`expire`]: EXPIRE, TTL and similar; [`scan`]: SCAN, KEYS, RANDOMKEY, DELMATCH; [`flush`]: FLUSHALL.
+//! - [`databases`]: MOVE, SWAPDB.
 
 pub mod basic;
+pub mod databases;
 pub mod expire;
 pub mod flush;
 pub mod moving;
@@ -14,7 +16,7 @@ pub mod scan;
 
 use super::flag::{ASKING, DENY_OOM, FAST, NO_MULTI, READ, SURVEYS, WALKS, WHOLE, WHOLE_SLOT, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Group, KeySpec, KeysCommand};
+use super::{Args, CommandSpec, Group, KeySpec, KeysCommand};
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
@@ -51,5 +53,17 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("randomkey", 1, READ | WALKS, KeySpec::None, "1.0.0", "Returns the name of any key.", scan::randomkey),
     Group::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
     Group::Server.row("flushall", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
-    Group::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
+    Group::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys of the database.", flush::flushdb),
+    Group::Server.row("swapdb", 3, WRITE | FAST | WHOLE, KeySpec::None, "4.0.0", "Exchanges the keys of two databases.", databases::swapdb),
+    GENERIC.row("move", 3, WRITE | FAST, ONE_KEY, "1.0.0", "Moves a key to another database.", databases::move_key),
 ];
+
+/// Returns true if a request uses keys of its slot that its arguments do not name. It cannot run while the
+/// keys of the slot are on two nodes.
+pub fn needs_whole_slot(spec: &CommandSpec, args: &Args<'_>) -> bool {
+    match spec.name {
+        "move" => true,
+        "copy" => moving::leaves_database(args),
+        _ => spec.has(WHOLE_SLOT),
+    }
+}

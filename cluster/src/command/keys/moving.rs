@@ -4,7 +4,8 @@ use shared::limits::BULK_BYTES_MAX;
 
 use crate::command::deadline::TimeForm;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::{Entry, NEVER};
+use crate::keyspace::database::Database;
+use crate::keyspace::entry::NEVER;
 use crate::keyspace::{clock, dump};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -48,27 +49,26 @@ fn move_to(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Resu
     Ok(true)
 }
 
-/// `COPY source destination [DB 0] [REPLACE]`
+/// `COPY source destination [DB database] [REPLACE]`
 ///
 /// # Errors
 ///
-/// An option is unknown, the database is not 0, or source and destination are the same.
+/// An option is unknown, there is no such database, or source and destination are the same.
 pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (from, to) = (args.at(1), args.at(2));
+    let (from, (mut database, name)) = (args.at(1), Database::split(args.at(2)));
     let (mut at, mut replace) = (3, false);
     while at < args.len() {
         if args.is(at, "replace") {
             replace = true;
         } else if args.is(at, "db") && at + 1 < args.len() {
-            if args.int(at + 1)? != 0 {
-                return Err(CommandError::text("ERR DB index is out of range"));
-            }
+            database = context.database_at(&args, at + 1)?;
             at += 1;
         } else {
             return Err(CommandError::Syntax);
         }
         at += 1;
     }
+    let to = &*database.stored(name);
     if from == to {
         return Err(CommandError::text("ERR source and destination objects are the same"));
     }
@@ -90,6 +90,12 @@ pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     context.signal_ready(to);
     reply.flag(true);
     Ok(())
+}
+
+/// Returns true if a COPY names another database than that of its source.
+pub(super) fn leaves_database(args: &Args<'_>) -> bool {
+    let own = Database::split(args.at(1)).0.number() as i64;
+    (3..args.len()).any(|at| args.is(at, "db") && args.int(at + 1).is_ok_and(|number| number != own))
 }
 
 /// `DUMP key`
@@ -167,14 +173,4 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     }
     reply.ok();
     Ok(())
-}
-
-impl Entry {
-    /// Returns the entry with another key.
-    fn renamed(self, key: &[u8]) -> Entry {
-        match self {
-            Entry::Str(string) => Entry::Str(string.with(key, string.deadline())),
-            Entry::Object(object) => object.renamed(key),
-        }
-    }
 }

@@ -14,6 +14,7 @@ use shared::slot::Slot;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::glob;
 use crate::keyspace::Partition;
+use crate::keyspace::database::Database;
 use crate::keyspace::entry::Entry;
 use crate::keyspace::slot_table::ORDER_BITS;
 
@@ -22,11 +23,16 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// Keys that SCAN looks at if there is no COUNT.
 const COUNT_DEFAULT: usize = 10;
 
-/// Expired keys that RANDOMKEY may draw before it looks at all keys.
+/// Expired keys, and keys of other databases, that RANDOMKEY may draw before it looks at all keys.
 const RANDOM_TRIES: usize = 64;
+
+/// Keys of other databases that count as one for COUNT. A small database beside a large one then needs few
+/// calls, and each call stays short.
+const FOREIGN_KEYS_PER_COUNT: usize = 64;
 
 /// Conditions for the keys that SCAN and KEYS return.
 struct Filter<'a> {
+    database: Database,
     pattern: Option<&'a [u8]>,
     type_name: Option<String>,
     now_ms: u64,
@@ -34,8 +40,9 @@ struct Filter<'a> {
 
 impl Filter<'_> {
     fn wants(&self, entry: &Entry) -> bool {
+        let Some(name) = self.database.name_of(entry.key()) else { return false };
         entry.deadline() >= self.now_ms
-            && self.pattern.is_none_or(|pattern| glob::matches(pattern, entry.key()))
+            && self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
             && self.type_name.as_ref().is_none_or(|name| name == entry.type_name())
     }
 }
@@ -48,7 +55,8 @@ impl Filter<'_> {
 pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let cursor = std::str::from_utf8(args.at(1)).ok().and_then(|text| text.parse().ok());
     let cursor: u64 = cursor.ok_or(CommandError::text("ERR invalid cursor"))?;
-    let mut filter = Filter { pattern: None, type_name: None, now_ms: context.now_ms() };
+    let database = context.database();
+    let mut filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
     let mut count = COUNT_DEFAULT;
     for at in (2..args.len()).step_by(2) {
         if at + 1 == args.len() {
@@ -75,19 +83,23 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     reply.array(2);
     reply.bulk(next.to_string().as_bytes());
     reply.array(found.len());
-    found.iter().for_each(|key| reply.bulk(key));
+    found.iter().for_each(|key| reply.key(key));
     Ok(())
 }
 
-/// Calls `visit` for at least `count` entries from the cursor on, if there are so many. Returns the next
+/// Calls `visit` for about `count` entries from the cursor on, if there are so many. Returns the next
 /// cursor, or 0 at the end.
 fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn FnMut(&Entry)) -> u64 {
     let mut from = cursor & ((1 << ORDER_BITS) - 1);
     let mut number = cursor >> ORDER_BITS;
-    let mut left = count;
+    let (database, mut left) = (context.database(), count.saturating_mul(FOREIGN_KEYS_PER_COUNT));
+    let visit = &mut |entry: &Entry| {
+        visit(entry);
+        if database.name_of(entry.key()).is_some() { FOREIGN_KEYS_PER_COUNT } else { 1 }
+    };
     while let Some(slot) = u16::try_from(number).ok().and_then(Slot::new) {
         let partition = context.partitions().partition(slot.partition());
-        if partition.is_empty() {
+        if partition.len_of(database) == 0 {
             // The first slot of the next partition.
             number = ((slot.partition() + 1) * (SLOTS / PARTITIONS)) as u64;
             from = 0;
@@ -107,14 +119,14 @@ fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn
     0
 }
 
-/// Calls `visit` for entries of one leaf of a slot. There are up to `left` of them, and further ones if they
-/// have the same position in the order. Returns the next position in this slot.
+/// Calls `visit` for entries of one leaf of a slot. It takes what `visit` returns from `left`, and stops at
+/// 0, but not between entries with the same position in the order. Returns the next position in this slot.
 fn step(
     partition: &Partition,
     slot: Slot,
     from: u64,
     left: &mut usize,
-    visit: &mut dyn FnMut(&Entry),
+    visit: &mut dyn FnMut(&Entry) -> usize,
 ) -> Option<u64> {
     let (found, next_leaf) = partition.table(slot).scan(from, partition.hasher());
     let mut last = None;
@@ -122,8 +134,7 @@ fn step(
         if *left == 0 && last != Some(order) {
             return Some(order);
         }
-        visit(entry);
-        *left = left.saturating_sub(1);
+        *left = left.saturating_sub(visit(entry));
         last = Some(order);
     }
     next_leaf
@@ -139,7 +150,7 @@ fn step(
 ///
 /// Never fails.
 pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let slot = context.slot_of(args.at(1));
+    let (slot, database) = (context.slot_of(args.at(1)), context.database());
     let partition = context.partitions().partition(slot.partition());
     let order = format!("{:x}-", partition.hash(b"order"));
     let position = std::str::from_utf8(args.at(2)).ok().and_then(|cursor| cursor.strip_prefix(&order));
@@ -148,10 +159,13 @@ pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     let (mut seen, mut matching) = (0, Vec::new());
     while let Some(from) = next.filter(|_| left > 0) {
         next = step(partition, slot, from, &mut left, &mut |entry| {
-            seen += 1;
-            if glob::matches(args.at(3), entry.key()) {
-                matching.push(entry.key().to_vec());
+            if let Some(name) = database.name_of(entry.key()) {
+                seen += 1;
+                if glob::matches(args.at(3), name) {
+                    matching.push(entry.key().to_vec());
+                }
             }
+            1
         });
     }
     matching.retain(|key| context.remove(key));
@@ -169,14 +183,19 @@ pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// Never fails.
 pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let filter = Filter { pattern: Some(args.at(1)), type_name: None, now_ms: context.now_ms() };
+    let database = context.database();
+    let filter = Filter { database, pattern: Some(args.at(1)), type_name: None, now_ms: context.now_ms() };
     let mut found = Vec::new();
     for index in 0..PARTITIONS {
-        let wanted = context.partitions().partition(index).iter().filter(|entry| filter.wants(entry));
-        found.extend(wanted.map(|entry| entry.key().to_vec()));
+        let partition = context.partitions().partition(index);
+        if partition.len_of(database) > 0 {
+            found.extend(
+                partition.iter().filter(|entry| filter.wants(entry)).map(|entry| entry.key().to_vec()),
+            );
+        }
     }
     reply.array(found.len());
-    found.iter().for_each(|key| reply.bulk(key));
+    found.iter().for_each(|key| reply.key(key));
     Ok(())
 }
 
@@ -186,28 +205,33 @@ pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// Never fails.
 pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let now_ms = context.now_ms();
-    let lens: Vec<_> = (0..PARTITIONS).map(|index| context.partitions().partition(index).len()).collect();
+    let database = context.database();
+    let filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
+    let lens: Vec<_> =
+        (0..PARTITIONS).map(|index| context.partitions().partition(index).len_of(database)).collect();
     let total: usize = lens.iter().sum();
+    let mut index = 0;
     for _ in 0..RANDOM_TRIES.min(total) {
         // A partition is drawn in proportion to its keys, then any of its keys.
         let mut place = context.random_below(total as u64) as usize;
-        let index = lens.iter().position(|&len| {
+        let drawn = lens.iter().position(|&len| {
             let here = place < len;
             place = place.wrapping_sub(if here { 0 } else { len });
             here
         });
+        index = drawn.unwrap_or_default();
         let random = context.random_below(u64::MAX);
-        let partition = context.partitions().partition(index.unwrap_or_default());
-        if let Some(entry) = partition.sample(random).filter(|entry| entry.deadline() >= now_ms) {
-            reply.bulk(entry.key());
+        let partition = context.partitions().partition(index);
+        if let Some(entry) = partition.sample(random).filter(|entry| filter.wants(entry)) {
+            reply.key(entry.key());
             return Ok(());
         }
     }
-    for index in 0..PARTITIONS {
-        let partition = context.partitions().partition(index);
-        if let Some(entry) = partition.iter().find(|entry| entry.deadline() >= now_ms) {
-            reply.bulk(entry.key());
+    for index in (index..PARTITIONS).chain(0..index).filter(|index| lens[*index] > 0) {
+        let nth = context.random_below(lens[index] as u64) as usize;
+        let wanted = context.partitions().partition(index).iter().filter(|entry| filter.wants(entry));
+        if let Some(entry) = wanted.take(nth + 1).last() {
+            reply.key(entry.key());
             return Ok(());
         }
     }
@@ -221,6 +245,7 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 ///
 /// Never fails.
 pub fn dbsize(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).len()).sum());
+    let database = context.database();
+    reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).len_of(database)).sum());
     Ok(())
 }

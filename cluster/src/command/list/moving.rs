@@ -126,7 +126,7 @@ fn pop_first(
         }
         let Some(list) = context.find_mut::<List>(key)? else { continue };
         reply.array(2);
-        reply.bulk(key);
+        reply.key(key);
         let taken = count.unwrap_or(1).min(list.len());
         match count {
             Some(count) => pop_some(list, from, count, reply),

@@ -126,6 +126,8 @@ pub(super) fn of(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<Event> {
         }
         "rename" | "renamenx" if from_first => return vec![event(Class::Generic, "rename_from")],
         "rename" | "renamenx" => events.push(event(Class::Generic, "rename_to")),
+        "move" if from_first => return vec![event(Class::Generic, "move_from")],
+        "move" => events.push(event(Class::Generic, "move_to")),
         "smove" => events.push(event(Class::Set, if from_first { "srem" } else { "sadd" })),
         "zadd" => {
             events.push(event(Class::SortedSet, if has_word(args, 2, "incr") { "zincr" } else { "zadd" }))

@@ -1,5 +1,5 @@
 //! Keyspace notifications, as in redis-server. Subscribers of `__keyspace@0__:KEY` and `__keyevent@0__:EVENT`
-//! learn of changes to keys.
+//! learn of changes to keys. The 0 is the number of their database.
 //!
 //! While a command runs, [`Touched`] records the keys that it changed, created or missed. [`events`] turns
 //! that into the names of events. The node publishes them when the change is in the log. It still holds the
@@ -17,6 +17,7 @@ pub use self::events::Event;
 use crate::command::Args;
 use crate::command::pending_effects::PendingEffects;
 use crate::config::notify::Classes;
+use crate::keyspace::database::Database;
 use crate::keyspace::{Partitions, entry::Entry};
 use crate::pubsub::PubSub;
 
@@ -72,11 +73,16 @@ impl KeyspaceEvents {
     #[cold]
     pub(crate) fn publish(&mut self, classes: Classes, pubsub: &PubSub) {
         for (event, key) in self.0.drain(..) {
+            let (database, name) = Database::split(&key);
+            let (number, event) = (database.number(), event.name);
             if classes.by_key() {
-                pubsub.deliver(&[b"__keyspace@0__:", &*key].concat(), event.name.as_bytes());
+                pubsub.deliver(
+                    &[format!("__keyspace@{number}__:").as_bytes(), name].concat(),
+                    event.as_bytes(),
+                );
             }
             if classes.by_event() {
-                pubsub.deliver(&[b"__keyevent@0__:", event.name.as_bytes()].concat(), &key);
+                pubsub.deliver(format!("__keyevent@{number}__:{event}").as_bytes(), name);
             }
         }
     }

@@ -50,7 +50,7 @@ fn take(
         Form::Flat | Form::WithKey => {
             reply.array(count * 2 + usize::from(form == Form::WithKey));
             if form == Form::WithKey {
-                reply.bulk(key);
+                reply.key(key);
             }
             for entry in entries {
                 reply.bulk(entry.member);
@@ -59,7 +59,7 @@ fn take(
         }
         Form::KeyAndPairs => {
             reply.array(2);
-            reply.bulk(key);
+            reply.key(key);
             reply.array(count);
             for entry in entries {
                 reply.array(2);

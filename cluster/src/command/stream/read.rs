@@ -174,7 +174,7 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
         if !reply.resp3() {
             reply.array(2);
         }
-        reply.bulk(args.at(key));
+        reply.key(args.at(key));
         if let Some(stream) = context.find::<Stream>(args.at(key))? {
             answer_entries(stream.range(start, StreamId::MAX).take(most), reply);
         }

@@ -1,4 +1,5 @@
-//! `MIGRATE host port key | "" 0 timeout [COPY] [REPLACE] [AUTH password] [AUTH2 user password] [KEYS key …]`
+//! `MIGRATE host port key | "" db timeout [COPY] [REPLACE] [AUTH password] [AUTH2 user password] [KEYS key
+//! …]`
 
 use std::sync::Arc;
 
@@ -66,6 +67,7 @@ fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) 
 
 fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
     let text = |index: usize| String::from_utf8_lossy(args.at(index)).into_owned();
+    let stored = |name| Box::from(context.session.database.stored(name));
     let (mut copy, mut replace, mut auth, mut listed) = (false, false, None, None);
     let mut at = 6;
     while at < args.len() {
@@ -86,21 +88,18 @@ fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
                     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
                 ));
             }
-            listed = Some(args.from(at + 1).map(Box::from).collect());
+            listed = Some(args.from(at + 1).map(stored).collect());
             break;
         } else {
             return Err(CommandError::Syntax);
         }
         at += 1;
     }
-    let (db, timeout) = (args.int(4)?, args.int(5)?);
-    if db != 0 {
-        return Err(CommandError::text("ERR DB index is out of range"));
-    }
+    let (database, timeout) = (args.int(4)?, args.int(5)?);
     let timeout = u64::try_from(if timeout <= 0 { TIMEOUT_MS } else { timeout }).unwrap_or_default();
     Ok(Migration {
-        target: Target { host: text(1), port: text(2), auth: auth.unwrap_or_default() },
-        keys: listed.unwrap_or_else(|| vec![Box::from(args.at(3))]),
+        target: Target { host: text(1), port: text(2), auth: auth.unwrap_or_default(), database },
+        keys: listed.unwrap_or_else(|| vec![stored(args.at(3))]),
         timeout: Duration::from_millis(timeout),
         copy,
         replace,

@@ -5,12 +5,14 @@ use std::sync::atomic::Ordering;
 use shared::rt::time::Instant;
 use shared::slot::Slot;
 
-use super::{Command, Handler, SessionContext, SessionHandler};
+use super::{Command, Found, Handler, SessionContext, SessionHandler};
 use crate::command::flag::{self, FAST, LOADING, NOT_QUEUED, STALE};
 use crate::command::spec::ALL_KEYS;
-use crate::command::{Args, CommandError, Group, KeySpec, Reply};
+use crate::command::{Args, CommandError, Group, KeySpec, Reply, Request};
 use crate::commit::route::{self, Route};
 use crate::commit::{self, eviction};
+use crate::config::Config;
+use crate::keyspace::database::Database;
 use crate::server::session::{Transaction, Watch};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -64,7 +66,8 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         return Err(CommandError::text("ERR WATCH inside MULTI is not allowed"));
     }
     let Watch { flag, keys, .. } = &mut context.session.watch;
-    for key in args.from(1) {
+    for name in args.from(1) {
+        let key = &*context.session.database.stored(name);
         // An expired key is removed first. Its removal after WATCH would otherwise count as a change.
         if let Some(effects) = &mut context.effects {
             commit::expire_key(context.node, effects, key, context.clock.now_ms);
@@ -119,7 +122,10 @@ fn run(
         return Err(CommandError::text("ERR EXEC inside EXEC"));
     };
     let mut changed = false;
-    let queue = transaction.queue.iter().map(|(found, request)| (found.spec, request.args()));
+    let stored = stored_requests(context, transaction);
+    let queue = transaction.queue.iter().enumerate().map(|(index, (found, request))| {
+        (found.spec, stored.get(index).and_then(Option::as_ref).unwrap_or(request).args())
+    });
     commit::run_all(context.node, effects, queue, &route, context.clock, |running| {
         watch.keys.iter().for_each(|key| running.expire(key));
         changed = watch.flag.load(Ordering::Acquire);
@@ -131,7 +137,11 @@ fn run(
         for (found, request) in &transaction.queue {
             let mut one = reply.nested(context.session.protocol);
             let result = match found.handler {
-                Handler::Keys(handler) => running.run((found.spec, handler, request.args()), &mut one),
+                Handler::Keys(handler) => {
+                    let stored = context.session.database.stored_request(found.spec, &request.args());
+                    running.select(context.session.database);
+                    running.run((found.spec, handler, stored.as_ref().unwrap_or(request).args()), &mut one)
+                }
                 Handler::Session(handler) => {
                     let mut inner = SessionContext::new(
                         context.node,
@@ -161,6 +171,25 @@ fn run(
         reply.null_array();
     }
     Ok(())
+}
+
+/// Returns the database that a request selects, if it is a SELECT that succeeds.
+pub fn selected(found: Found, args: &Args<'_>, config: &Config) -> Option<Database> {
+    (found.spec.name == "select").then(|| Database::parse(args, 1, config.databases).ok()).flatten()
+}
+
+/// Returns the requests with stored keys, where these differ. Only a slot that moves needs them before they
+/// run, so there are none without cluster mode.
+fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> Vec<Option<Request>> {
+    if !context.config.cluster_enabled {
+        return Vec::new();
+    }
+    let mut database = context.session.database;
+    let stored = transaction.queue.iter().map(|(found, request)| {
+        database = selected(*found, &request.args(), context.config).unwrap_or(database);
+        database.stored_request(found.spec, &request.args())
+    });
+    stored.collect()
 }
 
 /// Returns an error if the state of the node now forbids a command of the transaction. It may have changed

@@ -219,7 +219,7 @@ impl Connection {
             Some(Wake::Retry) => {
                 // The request goes back to the front of the input, and runs again with all locks that it
                 // needs.
-                let mut input = wait.client.request.to_vec();
+                let mut input = wait.request();
                 input.append(&mut self.input);
                 (self.input, self.needed) = (input, 0);
             }

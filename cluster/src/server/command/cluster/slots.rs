@@ -212,7 +212,8 @@ pub(super) fn of_key(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-/// `CLUSTER COUNTKEYSINSLOT slot`: returns zero for a slot that is being imported.
+/// `CLUSTER COUNTKEYSINSLOT slot`: counts in the client's database. Returns zero for a slot that is being
+/// imported.
 ///
 /// redis-server counts these keys too. Then `redis-cli --cluster fix` takes both nodes for owners and hides
 /// the keys of one of them. Keys that were left behind in a slot without a mark are counted, so that `fix`
@@ -221,7 +222,11 @@ pub(super) fn count_keys(context: &mut SessionContext<'_>, args: Args<'_>, reply
     let number = args.int(2)?;
     let slot = slot_of_number(number).ok_or(CommandError::text("ERR Invalid slot"))?;
     let imports = bus(context)?.read(|engine| engine.topology().moves.importing.contains_key(&slot));
-    reply.count(if imports { 0 } else { context.node.keyspace.count_in_slot(slot) });
+    reply.count(if imports {
+        0
+    } else {
+        context.node.keyspace.count_in_slot(slot, context.session.database)
+    });
     Ok(())
 }
 
@@ -232,7 +237,7 @@ pub(super) fn keys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     else {
         return Err(CommandError::text("ERR Invalid slot or number of keys"));
     };
-    let keys = context.node.keyspace.keys_in_slot(slot, limit);
+    let keys = context.node.keyspace.keys_in_slot(slot, context.session.database, limit);
     reply.array(keys.len());
     keys.iter().for_each(|key| reply.bulk(key));
     Ok(())

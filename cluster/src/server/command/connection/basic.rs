@@ -6,6 +6,7 @@ use shared::resp::Protocol;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::route::ClientFlags;
+use crate::keyspace::database::Database;
 use crate::server::command::SessionContext;
 use crate::server::session::Replies;
 
@@ -69,7 +70,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     session.flags = ClientFlags::default();
     session.no_touch = false;
     session.track(false);
-    session.in_no_database = false;
+    session.select(Database::FIRST);
     session.asked_consistency = None;
     session.consistency = context.config.consistency;
     session.client.no_evict.store(false, Ordering::Relaxed);
@@ -79,23 +80,14 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// `SELECT index`: there is only database 0. After a request for another one, commands on keys are refused
-/// until the client selects 0.
+/// `SELECT database`
 ///
 /// # Errors
 ///
-/// The index is not 0.
+/// The node has no such database.
 pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let index = args.int(1)?;
-    // A client that ignores the error would otherwise use the wrong database.
-    context.session.in_no_database = index != 0;
-    match index {
-        0 => reply.ok(),
-        _ if context.config.cluster_enabled => {
-            return Err(CommandError::text("ERR SELECT is not allowed in cluster mode"));
-        }
-        _ => return Err(CommandError::text("ERR DB index is out of range")),
-    }
+    context.session.select(Database::parse(&args, 1, context.config.databases)?);
+    reply.ok();
     Ok(())
 }
 

@@ -26,9 +26,10 @@ fn line(client: &Client, now_ms: u64) -> String {
         flags.push('N');
     }
     let command = load(&client.last_command).checked_sub(1).and_then(|index| table::all().nth(index));
+    let database = load(&client.database);
     let (library, version) = client.library.lock().clone();
     format!(
-        "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={flags} db=0 sub={} psub={} ssub={} multi={queued} qbuf=0 \
+        "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={flags} db={database} sub={} psub={} ssub={} multi={queued} qbuf=0 \
          qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem={} tot-mem=0 events=r cmd={} user=default redir=-1 \
          resp={} lib-name={library} lib-ver={version}\n",
         client.id,

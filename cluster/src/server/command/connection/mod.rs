@@ -13,7 +13,7 @@ pub mod proxy;
 
 use super::Command;
 use crate::command::Group;
-use crate::command::flag::{FAST, NO_AUTH, NO_MULTI, NOT_QUEUED, SECRET, WHILE_SUBSCRIBED};
+use crate::command::flag::{FAST, NO_AUTH, NOT_QUEUED, SECRET, WHILE_SUBSCRIBED};
 
 const CONNECTION: Group = Group::Connection;
 
@@ -24,7 +24,7 @@ pub const COMMANDS: &[Command] = &[
     CONNECTION.session_row("echo", 2, FAST, "1.0.0", "Returns what it is given.", basic::echo),
     CONNECTION.session_row("quit", -1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "1.0.0", "Ends the connection.", basic::quit),
     CONNECTION.session_row("reset", 1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "6.2.0", "Makes the connection what it was when it began.", basic::reset),
-    CONNECTION.session_row("select", 2, FAST | NO_MULTI, "1.0.0", "Chooses a database: there is one, 0.", basic::select),
+    CONNECTION.session_row("select", 2, FAST, "1.0.0", "Chooses the database of the connection.", basic::select),
     Group::Cluster.session_row("asking", 1, FAST, "3.0.0", "Has the next command run in a slot that is coming.", basic::asking),
     Group::Cluster.session_row("readonly", 1, FAST, "3.0.0", "Has a replica answer reads of the connection.", basic::readonly),
     Group::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Has a replica send the connection to its primary again.", basic::readwrite),

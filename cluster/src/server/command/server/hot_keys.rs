@@ -11,7 +11,7 @@ const COUNT_DEFAULT: usize = 10;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return the most used keys of this node, each with its estimated commands in the last 10 to 20 seconds."] },
+    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return the most used keys of this database on this node, each with its estimated commands in the last 10 to 20 seconds."] },
 ];
 
 /// `HOTKEYS subcommand …`. The subcommands of Redis 8.6 measure other things, and are unknown here.
@@ -33,11 +33,12 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
         return Err(CommandError::text("ERR hot keys are not counted: CONFIG SET hotkeys-sample-ratio 100"));
     }
     let mut hot = context.node.hot_keys.list(context.config.hot_keys_ratio, context.clock.now_ms);
+    hot.retain(|(key, _)| context.session.database.name_of(key).is_some());
     hot.truncate(count);
     reply.array(hot.len());
     for (key, commands) in hot {
         reply.array(2);
-        reply.bulk(&key);
+        reply.key(&key);
         reply.int(commands as i64);
     }
     Ok(())

@@ -225,10 +225,10 @@ fn cluster(node: &Node) -> Vec<(String, String)> {
 }
 
 fn keyspace(node: &Node) -> Vec<(String, String)> {
-    let keys = node.keyspace.len();
-    let volatile: usize = node.keyspace.stats().map(|stats| stats.volatile()).sum();
-    match keys {
-        0 => Vec::new(),
-        _ => lines! { "db0" => format!("keys={keys},expires={volatile}") },
-    }
+    let sizes = node.keyspace.database_sizes().into_iter();
+    sizes
+        .map(|(database, size)| {
+            (format!("db{}", database.number()), format!("keys={},expires={}", size.keys, size.volatile))
+        })
+        .collect()
 }

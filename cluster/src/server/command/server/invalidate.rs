@@ -13,7 +13,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Begin to remove all keys of the cluster that match the glob-like <pattern>. Return an id."] },
+    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Begin to remove all keys of this database in the cluster that match the glob-like <pattern>. Return an id."] },
     Subcommand { name: "status", arity: 3, handler: status, help: &["STATUS <id>", "    Return the progress of an invalidation that was started on this node."] },
     Subcommand { name: "cancel", arity: 3, handler: cancel, help: &["CANCEL <id>", "    Stop an invalidation. Return 0 if it had ended already."] },
 ];
@@ -28,16 +28,13 @@ pub fn invalidate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
 }
 
 fn start(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.session.in_no_database {
-        return Err(CommandError::NoDatabase);
-    }
     if args.at(2).len() > INVALIDATION_PATTERN_BYTES_MAX {
         return Err(CommandError::owned(format!(
             "ERR a pattern has at most {INVALIDATION_PATTERN_BYTES_MAX} bytes"
         )));
     }
     let client = &context.session.client;
-    let id = context.node.invalidations.add(args.at(2), client.peer, client.local);
+    let id = context.node.invalidations.add(context.session.database, args.at(2), client.peer, client.local);
     reply.bulk(id.ok_or(CommandError::text("BUSY too many invalidations are waiting"))?.as_bytes());
     Ok(())
 }

@@ -54,24 +54,6 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
     Ok(())
 }
 
-/// `SWAPDB index index`: there is one database.
-///
-/// # Errors
-///
-/// The node is in cluster mode, or an index is not 0.
-pub fn swapdb(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    if context.config.cluster_enabled {
-        return Err(CommandError::text("ERR SWAPDB is not allowed in cluster mode"));
-    }
-    let first = args.int(1).map_err(|_| CommandError::text("ERR invalid first DB index"))?;
-    let second = args.int(2).map_err(|_| CommandError::text("ERR invalid second DB index"))?;
-    if (first, second) != (0, 0) {
-        return Err(CommandError::text("ERR DB index is out of range"));
-    }
-    reply.ok();
-    Ok(())
-}
-
 /// `SLOWLOG subcommand …`
 ///
 /// # Errors
@@ -170,7 +152,8 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) ->
 fn digest_value(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let keys = args.from(2);
     reply.array(keys.len());
-    for key in keys {
+    for name in keys {
+        let key = &*context.session.database.stored(name);
         let slot = Slot::of_key(key);
         let partition = context.node.keyspace.lock(slot.partition());
         let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
@@ -180,9 +163,10 @@ fn digest_value(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
 }
 
 fn object(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let slot = Slot::of_key(args.at(2));
+    let key = &*context.session.database.stored(args.at(2));
+    let slot = Slot::of_key(key);
     let partition = context.node.keyspace.lock(slot.partition());
-    let entry = partition.find(slot, args.at(2)).and_then(|position| partition.at(slot, position));
+    let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
     let entry = entry.ok_or(CommandError::NoSuchKey)?;
     let mut dumped = Vec::new();
     crate::keyspace::dump::dump(entry, &mut dumped);

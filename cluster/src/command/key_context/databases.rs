@@ -1,0 +1,73 @@
+//! Numbered databases as a command sees them.
+
+use shared::slot::Slot;
+
+use super::KeyContext;
+use crate::command::{Args, CommandError};
+use crate::keyspace::database::Database;
+
+impl KeyContext<'_> {
+    /// Returns the database of the client. The keys in the arguments have its prefix already. A command that
+    /// is logged as it came must take the database from them, because the log does not know the client.
+    pub fn database(&self) -> Database {
+        self.clock.database
+    }
+
+    /// Parses the argument with this index as the number of a database.
+    ///
+    /// # Errors
+    ///
+    /// The argument is not an integer, or the node has no such database.
+    pub fn database_at(&self, args: &Args<'_>, index: usize) -> Result<Database, CommandError> {
+        Database::parse(args, index, self.clock.databases.into())
+    }
+
+    /// Returns true if the node is in cluster mode.
+    pub fn is_cluster(&self) -> bool {
+        self.clock.is_cluster
+    }
+
+    /// Removes the keys of a database from a partition.
+    pub(crate) fn flush_database(&mut self, index: usize, database: Database) {
+        let partition = self.partitions.partition(index);
+        match partition.len_of(database) {
+            0 => return,
+            len if len == partition.len() => return self.flush_partition(index),
+            _ => {}
+        }
+        let number = database.number().to_string();
+        for slot in partition.slots_in_use(index) {
+            let entries = partition.take_database(slot, database);
+            if !entries.is_empty() {
+                self.effects.slot_effect(slot, &[b"FLUSHDB", number.as_bytes()]);
+                self.effects.flushed.push(slot);
+                self.effects.removed.push(Box::new(entries));
+            }
+        }
+    }
+
+    /// Exchanges the keys of two different databases in a partition, and wakes the clients that wait for
+    /// them.
+    pub(crate) fn swap_databases(&mut self, index: usize, one: Database, other: Database) {
+        let partition = self.partitions.partition(index);
+        if partition.len_of(one) + partition.len_of(other) == 0 {
+            return;
+        }
+        let mut awaited: Vec<(Slot, &[u8])> = Vec::new();
+        for key in partition.blocked.keys() {
+            let (slot, (database, name)) = (Slot::of_key(key), Database::split(key));
+            let exists = |database: &Database| partition.find(slot, &database.stored(name)).is_some();
+            if [one, other].contains(&database) && [one, other].iter().any(exists) {
+                awaited.push((slot, key));
+            }
+        }
+        awaited.sort_unstable();
+        awaited.into_iter().for_each(|(slot, key)| self.effects.ready(slot, key));
+        let [first, second] = [one, other].map(|database| database.number().to_string());
+        for slot in partition.slots_in_use(index) {
+            if partition.swap_databases(slot, one, other) {
+                self.effects.slot_effect(slot, &[b"SWAPDB", first.as_bytes(), second.as_bytes()]);
+            }
+        }
+    }
+}

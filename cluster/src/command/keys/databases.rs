@@ -1,0 +1,50 @@
+//! Commands between databases: MOVE and SWAPDB.
+
+use shared::limits::PARTITIONS;
+
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::database::Database;
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// `MOVE key database`
+///
+/// # Errors
+///
+/// There is no such database, or the key is in it already.
+pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let from = args.at(1);
+    let to = context.database_at(&args, 2)?.stored(Database::split(from).1);
+    if from == &*to {
+        return Err(CommandError::text("ERR source and destination objects are the same"));
+    }
+    let moves = context.exists(from) && !context.exists(&to);
+    if moves && let Some(entry) = context.take(from) {
+        context.put(entry.renamed(&to));
+        context.signal_ready(&to);
+    }
+    reply.flag(moves);
+    Ok(())
+}
+
+/// `SWAPDB database database`: it holds all partitions while it renames the keys of both.
+///
+/// # Errors
+///
+/// The node is in cluster mode, or has no such database.
+pub fn swapdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if context.is_cluster() {
+        return Err(CommandError::text("ERR SWAPDB is not allowed in cluster mode"));
+    }
+    for (index, error) in [(1, "ERR invalid first DB index"), (2, "ERR invalid second DB index")] {
+        if !args.int(index).is_ok_and(|number| i32::try_from(number).is_ok()) {
+            return Err(CommandError::text(error));
+        }
+    }
+    let (one, other) = (context.database_at(&args, 1)?, context.database_at(&args, 2)?);
+    if one != other {
+        (0..PARTITIONS).for_each(|index| context.swap_databases(index, one, other));
+    }
+    reply.ok();
+    Ok(())
+}
