@@ -242,7 +242,10 @@ impl Engine {
         if transfer.side != Side::Giving || target.shard != transfer.shard || !target.is_primary() {
             return;
         }
-        let slots = target.slots().iter().chain(transfer.slots.iter()).collect();
+        let slots: SlotSet = target.slots().iter().chain(transfer.slots.iter()).collect();
+        // A slot may go back before its old owner was heard without it. This claim is not the old one.
+        let given = transfer.slots.clone();
+        self.topology.won.retain(|slot, _| !given.contains(*slot));
         if let Some(target) = self.topology.member_mut(to) {
             target.config_epoch = target.config_epoch.max(epoch);
         }
