@@ -38,6 +38,11 @@ impl Targets {
         Some(idle.swap_remove(place).2).filter(Connection::is_quiet)
     }
 
+    /// Number of connections that are kept.
+    pub fn kept(&self) -> usize {
+        self.idle.lock().len()
+    }
+
     /// Keeps a connection for the next keys, if there is room.
     pub fn keep(&self, target: Target, connection: Connection) {
         let mut idle = self.idle.lock();

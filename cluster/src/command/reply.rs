@@ -162,6 +162,11 @@ impl<'o> Reply<'o> {
         Reply::new(self.out, protocol)
     }
 
+    /// Returns the number of bytes that were written.
+    pub fn len(&self) -> usize {
+        self.out.len() - self.start
+    }
+
     /// Returns true if the reply is still empty.
     pub fn is_empty(&self) -> bool {
         self.out.len() == self.start

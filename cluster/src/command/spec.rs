@@ -34,7 +34,7 @@ pub mod flag {
     pub const NOT_QUEUED: u32 = 1 << 13;
     /// The key is a sharded channel. It decides the slot, but no key is read or changed.
     pub const CHANNEL_KEYS: u32 = 1 << 14;
-    /// The slow log never shows the command, because it contains a password.
+    /// The command may contain a password, which MONITOR and the command logs do not show.
     pub const SECRET: u32 = 1 << 15;
     /// The node runs the command while it is loading data.
     pub const LOADING: u32 = 1 << 16;

@@ -8,6 +8,7 @@
 
 use shared::limits::PARTITIONS;
 use shared::rt::rng::Rng;
+use shared::rt::time::Instant;
 use shared::slot::Slot;
 
 use crate::command::pending_effects::PendingEffects;
@@ -51,12 +52,14 @@ pub fn make_room(node: &Node, config: &Config, effects: &mut PendingEffects, now
     let lfu = Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min };
     let (mut evicted, mut fruitless) = (0, 0);
     let (mut candidates, mut ahead) = (Candidates::default(), Candidates::default());
+    let mut began = None;
     let room = loop {
         // The sums over all partitions are computed only now and then. A few keys more or less do not matter.
         if evicted % 16 == 0 {
             if used(node) <= config.maxmemory {
                 break true;
             }
+            began.get_or_insert_with(Instant::now);
             candidates = Candidates::count(node, policy);
         }
         if policy.by == EvictBy::Nothing || evicted >= EVICTIONS_PER_BATCH || fruitless > FRUITLESS_MAX {
@@ -77,6 +80,9 @@ pub fn make_room(node: &Node, config: &Config, effects: &mut PendingEffects, now
         }
     };
     node.stats.evicted(evicted as u64);
+    if let Some(began) = began {
+        node.latency.note("eviction-cycle", began.elapsed(), config);
+    }
     room
 }
 

@@ -71,7 +71,9 @@ pub fn run(
     if replica {
         check_on_replica(node, spec)?;
     }
-    let clock = Clock { keeps_expired: replica, ..clock };
+    // During a pause, not even a read changes the data.
+    let keeps_expired = replica || node.clients.paused().is_some() && spec.has(flag::READ);
+    let clock = Clock { keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
     if let Some(slot) = slot.filter(|slot| !node.view.is_mine(*slot)) {

@@ -19,6 +19,10 @@ pub enum Kind {
     Events,
     /// Up to this number of words.
     Words(usize),
+    /// Any number of percentages, from 0 to 100.
+    Percentages,
+    /// Permissions of a file, in octal.
+    Permissions,
     /// `save SECONDS CHANGES…`, or one empty word.
     Save,
     /// `client-output-buffer-limit CLASS HARD SOFT SECONDS…`.
@@ -39,6 +43,7 @@ impl Kind {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
         match (self, words) {
             (Kind::Words(most), _) if words.len() <= most => Ok(words.join(" ").trim().to_owned()),
+            (Kind::Percentages, _) => percentages(words),
             (Kind::Save, _) => save(words),
             (Kind::OutputLimits, _) => output_limits(words, before),
             (Kind::Words(_), _) => wrong_number(),
@@ -69,6 +74,10 @@ impl Kind {
                 let said = || format!("argument(s) must be one of the following: {}", names.join(", "));
                 if known { Ok(lower) } else { Err(said()) }
             }
+            Kind::Permissions => match u32::from_str_radix(word, 8) {
+                Ok(mode @ ..=0o777) => Ok(format!("{mode:o}")),
+                _ => Err("argument must be an octal number between 0 and 777 inclusive".into()),
+            },
             Kind::Events => match Classes::parse(word) {
                 Some(classes) => Ok(classes.to_string()),
                 None => Err("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.".into()),
@@ -93,6 +102,15 @@ pub fn memory(text: &str) -> Option<u64> {
         _ => return None,
     };
     number.parse::<u64>().ok()?.checked_mul(unit)
+}
+
+fn percentages(words: &[&str]) -> Result<String, String> {
+    let canonical = |word: &str| match word.parse::<f64>() {
+        Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(percent.abs().to_string()),
+        _ => Err("a percentile is a number between 0 and 100".to_owned()),
+    };
+    let words = words.iter().flat_map(|word| word.split_whitespace());
+    Ok(words.map(canonical).collect::<Result<Vec<_>, _>>()?.join(" "))
 }
 
 fn save(words: &[&str]) -> Result<String, String> {

@@ -1,4 +1,4 @@
-//! Every name of a setting: those of Redis 7.0, tuning knobs of later versions and of Valkey, and our own,
+//! Every name of a setting: those of Redis 7.0, Redis 8.8 and Valkey 9.1, and our own,
 //! such as `cluster-proxy`. A row also has the kind and the default, and says if CONFIG SET may change the
 //! setting and if it works here.
 //!
@@ -15,7 +15,9 @@
 
 use shared::limits::BULK_BYTES_MAX;
 
-use super::kind::Kind::{self, Bool, Events, Int, Memory, OneOf, OutputLimits, Save, Text, Words};
+use super::kind::Kind::{
+    self, Bool, Events, Int, Memory, OneOf, OutputLimits, Percentages, Permissions, Save, Text, Words,
+};
 use crate::keyspace::database::Database;
 
 /// Time at which a setting may change.
@@ -65,20 +67,26 @@ const POLICIES: &[&str] = &[
 const FACILITIES: &[&str] =
     &["user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"];
 
+const FIXED_ENTRIES: &str = "an entry keeps 32 arguments of 128 bytes";
+const FIXED_MIGRATION: &str = "slots move with fixed bounds";
 const FIXED_FORMS: &str = "values change their representation where they do by default in redis-server";
 const FREEING: &str = "large values are given back without holding up others, whatever is said";
+const NO_ARRAYS: &str = "there is no array type";
 const NO_CPULIST: &str = "threads are not bound to processors";
 const NO_CRASH_LOG: &str = "there is no crash report";
 const NO_DEFRAG: &str = "memory is not defragmented";
 const NO_HZ: &str = "each periodic work has a period of its own";
-const NO_LATENCY: &str = "latencies are not recorded: SLOWLOG tells of slow commands";
+const NO_IDMP: &str = "XADD has no IDMP";
 const NO_OOM_SCORE: &str = "the score of the out-of-memory killer stays as the system set it";
 const NO_RDB: &str = "there are no RDB files: the log (appendonly) keeps the data";
 const NO_REPLICA_ADDRESS: &str = "a primary tells of a replica where it connects from";
 const NO_SYSLOG: &str = "messages go to logfile, or to standard output";
 const NO_TITLE: &str = "the process keeps its name";
 const NO_KEY_PASSWORD: &str = "the files of keys have no passwords here: the rights of the file protect it";
-const NO_UNIX_SOCKET: &str = "clients connect over TCP only";
+const ONE_ADDRESS: &str =
+    "clients and nodes learn the same address: cluster-announce-ip, cluster-announce-hostname";
+const ONE_LOG_FORMAT: &str = "the event log has one format";
+const PLAIN_TCP: &str = "connections use plain TCP or a Unix socket";
 const ONE_USER: &str = "there is one user, default, whose password is requirepass";
 const OWN_LOG: &str = "the log has a format and file names of its own, in appenddirname";
 const OWN_THREADS: &str = "every thread reads, runs and answers the requests of its connections";
@@ -105,6 +113,7 @@ pub static ROWS: &[Row] = &[
     Row("activerehashing", Bool, "yes", Live, Tuning("tables of keys grow in small steps with each write")),
     Row("always-show-logo", Bool, "no", Start, Tuning("there is no logo")),
     Row("aof-disable-auto-gc", Bool, "no", Live, Idle("files of the log that are not needed any more are always removed")),
+    Row("aof-load-corrupt-tail-max-size", Memory(i64::MAX as u64), "0", Live, Idle("a damaged log is mended from a replica, or by rustidocs-node repair")),
     Row("aof-load-truncated", Bool, "yes", Live, Works),
     Row("aof-rewrite-incremental-fsync", Bool, "yes", Live, Tuning(OWN_LOG)),
     Row("aof-timestamp-enabled", Bool, "no", Live, Missing("the log holds no times")),
@@ -114,8 +123,12 @@ pub static ROWS: &[Row] = &[
     Row("appendfilename", Text, "appendonly.aof", Start, Works),
     Row("appendfsync", OneOf(&["everysec", "always", "no"]), "everysec", Live, Works),
     Row("appendonly", Bool, "yes", Start, Works),
+    Row("array-slice-size", Int(0, I32), "4096", Live, Tuning(NO_ARRAYS)),
+    Row("array-sparse-kmax", Int(0, I32), "10", Live, Tuning(NO_ARRAYS)),
+    Row("array-sparse-kmin", Int(0, I32), "5", Live, Tuning(NO_ARRAYS)),
     Row("auto-aof-rewrite-min-size", Memory(i64::MAX as u64), "67108864", Live, Works),
     Row("auto-aof-rewrite-percentage", Int(0, I32), "100", Live, Works),
+    Row("availability-zone", Text, "", Live, Works),
     Row("bgsave_cpulist", Text, "", Start, Tuning(NO_CPULIST)),
     Row("bind", Words(16), "127.0.0.1 -::1", Start, Works),
     Row("bind-source-addr", Text, "", Live, Missing("the system chooses the address that connections to other nodes leave from")),
@@ -127,14 +140,23 @@ pub static ROWS: &[Row] = &[
     Row("cluster-allow-reads-when-down", Bool, "no", Live, Works),
     Row("cluster-allow-replica-migration", Bool, "yes", Live, Works),
     Row("cluster-announce-bus-port", Int(0, 65_535), "0", Live, Works),
+    Row("cluster-announce-client-ipv4", Text, "", Live, Missing(ONE_ADDRESS)),
+    Row("cluster-announce-client-ipv6", Text, "", Live, Missing(ONE_ADDRESS)),
+    Row("cluster-announce-client-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
+    Row("cluster-announce-client-tls-port", Int(0, 65_535), "0", Live, Missing(ONE_ADDRESS)),
     Row("cluster-announce-hostname", Text, "", Live, Works),
+    Row("cluster-announce-human-nodename", Text, "", Live, Tuning("the log names nodes by their ids")),
     Row("cluster-announce-ip", Text, "", Live, Works),
     Row("cluster-announce-port", Int(0, 65_535), "0", Live, Works),
     Row("cluster-announce-tls-port", Int(0, 65_535), "0", Live, Works),
+    Row("cluster-blacklist-ttl", Int(0, I32), "60", Live, Idle("a forgotten node is kept out for a fixed time")),
+    Row("cluster-compatibility-sample-ratio", Int(0, 100), "0", Live, Idle("commands are not checked for cluster mode")),
     Row("cluster-config-file", Text, "nodes.conf", Start, Works),
+    Row("cluster-config-save-behavior", OneOf(&["sync", "best-effort"]), "sync", Live, Idle("a node acts on a vote only when it is on its disk")),
     Row("cluster-databases", Int(1, Database::COUNT_MAX as i64), "1", Start, Works),
     Row("cluster-enabled", Bool, "no", Start, Works),
     Row("cluster-link-sendbuf-limit", Memory(i64::MAX as u64), "0", Live, Tuning("what waits for another node has a fixed bound")),
+    Row("cluster-manual-failover-timeout", Int(1, I32), "5000", Live, Idle("a manual failover has a fixed time")),
     Row("cluster-migration-barrier", Int(0, I32), "1", Live, Works),
     Row("cluster-node-timeout", Int(0, i64::MAX), "15000", Live, Works),
     Row("cluster-port", Int(0, 65_535), "0", Start, Works),
@@ -143,6 +165,14 @@ pub static ROWS: &[Row] = &[
     Row("cluster-replica-no-failover", Bool, "no", Live, Works),
     Row("cluster-replica-validity-factor", Int(0, I32), "10", Live, Idle("a replica is elected if it holds all that was called saved, however long it was cut off")),
     Row("cluster-require-full-coverage", Bool, "yes", Live, Works),
+    Row("cluster-slot-migration-handoff-max-lag-bytes", Memory(i64::MAX as u64), "1048576", Live, Tuning(FIXED_MIGRATION)),
+    Row("cluster-slot-migration-log-max-len", Int(0, I32), "1000", Live, Tuning(FIXED_MIGRATION)),
+    Row("cluster-slot-migration-write-pause-timeout", Int(0, I32), "10000", Live, Tuning(FIXED_MIGRATION)),
+    Row("cluster-slot-stats-enabled", Bool, "no", Live, Idle("CLUSTER SLOT-STATS counts only keys; HOTKEYS finds the busy ones")),
+    Row("commandlog-large-reply-max-len", Int(0, I32), "128", Live, Works),
+    Row("commandlog-large-request-max-len", Int(0, I32), "128", Live, Works),
+    Row("commandlog-reply-larger-than", Int(-1, i64::MAX), "1048576", Live, Works),
+    Row("commandlog-request-larger-than", Int(-1, i64::MAX), "1048576", Live, Works),
     Row("compression-threshold", Memory(BULK_BYTES_MAX as u64), "0", Start, Works),
     Row("consistency", OneOf(&["one", "quorum", "all"]), "one", Live, Works),
     Row("crash-log-enabled", Bool, "no", Live, Tuning(NO_CRASH_LOG)),
@@ -158,20 +188,25 @@ pub static ROWS: &[Row] = &[
     Row("enable-module-command", OneOf(&["no", "yes", "local"]), "no", Start, Idle("there are no modules")),
     Row("enable-protected-configs", OneOf(&["no", "yes", "local"]), "no", Start, Idle("what is protected never changes while the node runs")),
     Row("events-per-io-thread", Int(0, I32), "2", Live, Tuning(OWN_THREADS)),
+    Row("extended-redis-compatibility", Bool, "yes", Live, Tuning("replies always name Redis where Redis does")),
     Row("hash-max-listpack-entries", Memory(i64::MAX as u64), "512", Live, Tuning(FIXED_FORMS)),
     Row("hash-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
+    Row("hash-seed", Text, "", Start, Missing("each process has its own order of SCAN; CLUSTERSCAN goes on over a failover")),
+    Row("hide-user-data-from-log", Bool, "yes", Live, Tuning(NO_CRASH_LOG)),
     Row("hll-sparse-max-bytes", Memory(i64::MAX as u64), "3000", Live, Tuning("there are no HyperLogLogs")),
     Row("hotkeys-sample-ratio", Int(0, 1_000_000), "0", Live, Works),
     Row("http-port", Int(0, 65_535), "0", Start, Works),
     Row("hz", Int(0, I32), "10", Live, Tuning(NO_HZ)),
     Row("ignore-warnings", Text, "", Start, Tuning("no warning can be turned off by its name")),
+    Row("import-mode", Bool, "no", Live, Missing("a primary always expires and evicts keys; REPLICAOF copies another server")),
     Row("io-threads", Int(0, 128), "0", Start, Works),
     Row("io-threads-do-reads", Bool, "yes", Start, Tuning(OWN_THREADS)),
     Row("jemalloc-bg-thread", Bool, "no", Live, Tuning("the allocator has no thread of its own")),
     Row("key-load-delay", Int(-I32, I32), "0", Live, Tuning(NO_RDB)),
-    Row("latency-monitor-threshold", Int(0, I32), "0", Live, Tuning(NO_LATENCY)),
-    Row("latency-tracking", Bool, "no", Live, Tuning(NO_LATENCY)),
-    Row("latency-tracking-info-percentiles", Words(64), "50 99 99.9", Live, Tuning(NO_LATENCY)),
+    Row("key-memory-histograms", Bool, "no", Live, Idle("sizes of keys are not counted by class")),
+    Row("latency-monitor-threshold", Int(0, i64::MAX), "0", Live, Works),
+    Row("latency-tracking", Bool, "yes", Live, Works),
+    Row("latency-tracking-info-percentiles", Percentages, "50 99 99.9", Live, Works),
     Row("lazyfree-lazy-eviction", Bool, "no", Live, Tuning(FREEING)),
     Row("lazyfree-lazy-expire", Bool, "no", Live, Tuning(FREEING)),
     Row("lazyfree-lazy-server-del", Bool, "no", Live, Tuning(FREEING)),
@@ -183,8 +218,11 @@ pub static ROWS: &[Row] = &[
     Row("list-max-listpack-size", Int(-5, I32), "-2", Live, Tuning(FIXED_FORMS)),
     Row("loading-process-events-interval-bytes", Memory(i64::MAX as u64), "2097152", Live, Tuning("clients are served when the data is loaded")),
     Row("locale-collate", Text, "", Live, Tuning("no command compares texts by a locale")),
+    Row("log-format", OneOf(&["legacy", "logfmt", "json"]), "legacy", Live, Idle(ONE_LOG_FORMAT)),
+    Row("log-timestamp-format", OneOf(&["legacy", "iso8601", "milliseconds"]), "iso8601", Live, Idle(ONE_LOG_FORMAT)),
     Row("logfile", Text, "", Start, Works),
     Row("loglevel", OneOf(&["debug", "verbose", "notice", "warning", "nothing"]), "notice", Live, Works),
+    Row("lookahead", Int(1, I32), "16", Live, Tuning("keys are prefetched in batches of a fixed size")),
     Row("masterauth", Text, "", Live, Works),
     Row("masteruser", Text, "", Live, Works),
     Row("max-new-connections-per-cycle", Int(1, 1_000), "10", Live, Tuning(OWN_THREADS)),
@@ -201,6 +239,7 @@ pub static ROWS: &[Row] = &[
     Row("min-replicas-to-write", Int(0, I32), "0", Live, Works),
     Row("min-string-size-avoid-copy-reply", Int(0, I32), "16384", Live, Tuning(OWN_THREADS)),
     Row("min-string-size-avoid-copy-reply-threaded", Int(0, I32), "65536", Live, Tuning(OWN_THREADS)),
+    Row("mptcp", Bool, "no", Start, Idle(PLAIN_TCP)),
     Row("no-appendfsync-on-rewrite", Bool, "no", Live, Tuning("the log is synced while it is rewritten, too")),
     Row("notify-keyspace-events", Events, "", Live, Works),
     Row("oom-score-adj", OneOf(&["no", "yes", "relative", "absolute"]), "no", Live, Tuning(NO_OOM_SCORE)),
@@ -218,6 +257,10 @@ pub static ROWS: &[Row] = &[
     Row("rdb-version-check", OneOf(&["strict", "relaxed"]), "strict", Live, Tuning(NO_RDB)),
     Row("rdbchecksum", Bool, "yes", Start, Tuning(NO_RDB)),
     Row("rdbcompression", Bool, "yes", Live, Tuning(NO_RDB)),
+    Row("rdma-bind", Words(16), "", Start, Tuning(PLAIN_TCP)),
+    Row("rdma-completion-vector", Int(-1, 1_024), "-1", Start, Tuning(PLAIN_TCP)),
+    Row("rdma-port", Int(0, 65_535), "0", Start, Missing(PLAIN_TCP)),
+    Row("rdma-rx-size", Memory(i64::MAX as u64), "1048576", Start, Tuning(PLAIN_TCP)),
     Row("repl-backlog-size", Memory(i64::MAX as u64), "1048576", Live, Tuning(SYNC_BY_LOG)),
     Row("repl-backlog-ttl", Int(0, I32), "3600", Live, Tuning(SYNC_BY_LOG)),
     Row("repl-digest-period", Int(0, I32), "600", Live, Works),
@@ -226,6 +269,7 @@ pub static ROWS: &[Row] = &[
     Row("repl-diskless-sync", Bool, "yes", Live, Tuning(SYNC_BY_LOG)),
     Row("repl-diskless-sync-delay", Int(0, I32), "5", Live, Tuning(SYNC_BY_LOG)),
     Row("repl-diskless-sync-max-replicas", Int(0, I32), "0", Live, Tuning(SYNC_BY_LOG)),
+    Row("repl-mptcp", Bool, "no", Start, Idle(PLAIN_TCP)),
     Row("repl-ping-replica-period", Int(0, I32), "10", Live, Tuning("a primary speaks to its replicas several times within repl-timeout")),
     Row("repl-rdb-channel", Bool, "yes", Live, Tuning(SYNC_BY_LOG)),
     Row("repl-timeout", Int(0, I32), "60", Live, Works),
@@ -251,10 +295,15 @@ pub static ROWS: &[Row] = &[
     Row("shutdown-on-sigint", Words(4), "default", Live, Idle(SAVES_AT_END)),
     Row("shutdown-on-sigterm", Words(4), "default", Live, Idle(SAVES_AT_END)),
     Row("shutdown-timeout", Int(0, I32), "10", Live, Idle(SAVES_AT_END)),
+    Row("slot-migration-max-failover-repl-bytes", Int(-1, i64::MAX), "0", Live, Tuning(FIXED_MIGRATION)),
+    Row("slowlog-entry-max-argc", Int(2, I32), "32", Live, Idle(FIXED_ENTRIES)),
+    Row("slowlog-entry-max-string-len", Memory(i64::MAX as u64), "128", Live, Idle(FIXED_ENTRIES)),
     Row("slowlog-log-slower-than", Int(-1, i64::MAX), "10000", Live, Works),
     Row("slowlog-max-len", Int(0, I32), "128", Live, Works),
     Row("socket-mark-id", Int(0, I32), "0", Start, Missing("sockets are not marked")),
     Row("stop-writes-on-bgsave-error", Bool, "yes", Live, Tuning("writes are always refused while the log cannot be written")),
+    Row("stream-idmp-duration", Int(1, I32), "100", Live, Tuning(NO_IDMP)),
+    Row("stream-idmp-maxsize", Int(1, I32), "100", Live, Tuning(NO_IDMP)),
     Row("stream-node-max-bytes", Memory(i64::MAX as u64), "4096", Live, Tuning(FIXED_FORMS)),
     Row("stream-node-max-entries", Int(0, I32), "100", Live, Tuning(FIXED_FORMS)),
     Row("supervised", OneOf(&["upstart", "systemd", "auto", "no"]), "no", Start, Works),
@@ -265,6 +314,8 @@ pub static ROWS: &[Row] = &[
     Row("tcp-keepalive", Int(0, I32), "300", Live, Works),
     Row("timeout", Int(0, I32), "0", Live, Works),
     Row("tls-auth-clients", OneOf(&["no", "yes", "optional"]), "yes", Live, Works),
+    Row("tls-auth-clients-user", OneOf(&["off", "cn", "uri"]), "off", Live, Missing("a certificate names no user: clients send AUTH")),
+    Row("tls-auto-reload-interval", Int(0, I32), "0", Live, Tuning("certificates are always read anew when their files change")),
     Row("tls-ca-cert-dir", Text, "", Live, Missing("authorities are read from one file: tls-ca-cert-file")),
     Row("tls-ca-cert-file", Text, "", Live, Works),
     Row("tls-cert-file", Text, "", Live, Works),
@@ -285,8 +336,10 @@ pub static ROWS: &[Row] = &[
     Row("tls-session-cache-timeout", Int(0, I32), "300", Live, Idle(TLS_SESSIONS)),
     Row("tls-session-caching", Bool, "yes", Live, Idle(TLS_SESSIONS)),
     Row("tracking-table-max-keys", Int(0, i64::MAX), "1000000", Live, Tuning("the table of CLIENT TRACKING has a fixed bound")),
-    Row("unixsocket", Text, "", Start, Missing(NO_UNIX_SOCKET)),
-    Row("unixsocketperm", Text, "0", Start, Tuning(NO_UNIX_SOCKET)),
+    Row("unixsocket", Text, "", Start, Works),
+    Row("unixsocketgroup", Text, "", Start, Missing("the socket has the group of the process, or of a folder with the setgid bit")),
+    Row("unixsocketperm", Permissions, "0", Start, Works),
+    Row("vset-force-single-threaded-execution", Bool, "no", Live, Tuning("there are no vector sets")),
     Row("zset-max-listpack-entries", Int(0, I32), "128", Live, Tuning(FIXED_FORMS)),
     Row("zset-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
 ];
@@ -298,12 +351,16 @@ pub static OLDER: &[(&str, &str)] = &[
     ("bio-cpulist", "bio_cpulist"),
     ("cluster-slave-no-failover", "cluster-replica-no-failover"),
     ("cluster-slave-validity-factor", "cluster-replica-validity-factor"),
+    ("commandlog-execution-slower-than", "slowlog-log-slower-than"),
+    ("commandlog-slow-execution-max-len", "slowlog-max-len"),
     ("hash-max-ziplist-entries", "hash-max-listpack-entries"),
     ("hash-max-ziplist-value", "hash-max-listpack-value"),
     ("list-max-ziplist-size", "list-max-listpack-size"),
     ("lua-time-limit", "busy-reply-threshold"),
     ("min-slaves-max-lag", "min-replicas-max-lag"),
     ("min-slaves-to-write", "min-replicas-to-write"),
+    ("primaryauth", "masterauth"),
+    ("primaryuser", "masteruser"),
     ("repl-ping-slave-period", "repl-ping-replica-period"),
     ("server-cpulist", "server_cpulist"),
     ("slave-announce-ip", "replica-announce-ip"),
@@ -317,6 +374,10 @@ pub static OLDER: &[(&str, &str)] = &[
     ("zset-max-ziplist-entries", "zset-max-listpack-entries"),
     ("zset-max-ziplist-value", "zset-max-listpack-value"),
 ];
+
+/// Settings for the tests of Redis. As there, CONFIG GET finds them by name, but not by pattern.
+pub static HIDDEN: &[&str] =
+    &["aof-disable-auto-gc", "key-load-delay", "loading-process-events-interval-bytes", "rdb-key-save-delay"];
 
 /// Returns the index in [`ROWS`] of a current or older name.
 pub fn index(name: &str) -> Option<usize> {

@@ -46,9 +46,13 @@ fn push_line(new: &mut String, name: &str, text: &str) {
             let words: Vec<_> = text.split(' ').collect();
             words.chunks(4).for_each(|row| push(new, &[name, &row.join(" ")]));
         }
-        Kind::Words(_) | Kind::Save if !text.is_empty() => push(new, &[name, text]),
-        Kind::Bool | Kind::Int(..) | Kind::Memory(_) | Kind::OneOf(_) => push(new, &[name, text]),
-        Kind::Text | Kind::Events | Kind::Words(_) | Kind::Save => push(new, &[name, &quoted(text)]),
+        Kind::Words(_) | Kind::Percentages | Kind::Save if !text.is_empty() => push(new, &[name, text]),
+        Kind::Bool | Kind::Int(..) | Kind::Memory(_) | Kind::OneOf(_) | Kind::Permissions => {
+            push(new, &[name, text])
+        }
+        Kind::Text | Kind::Events | Kind::Words(_) | Kind::Percentages | Kind::Save => {
+            push(new, &[name, &quoted(text)])
+        }
     }
 }
 

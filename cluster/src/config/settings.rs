@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::directives::Directive;
-use super::names::{self, Change, Meaning, OLDER, ROWS};
+use super::names::{self, Change, HIDDEN, Meaning, OLDER, ROWS};
 use super::validated::Config;
 use crate::glob;
 
@@ -53,6 +53,7 @@ impl Settings {
     pub fn matching<'s>(&'s self, pattern: &'s [u8]) -> impl Iterator<Item = (&'static str, &'s str)> + 's {
         let names = ROWS.iter().map(|row| row.0).chain(OLDER.iter().map(|(older, _)| *older));
         names
+            .filter(move |name| !HIDDEN.contains(name) || pattern.eq_ignore_ascii_case(name.as_bytes()))
             .filter(move |name| glob::matches_ignoring_case(pattern, name.as_bytes()))
             .filter_map(|name| Some((name, self.get(name)?)))
     }
@@ -63,13 +64,17 @@ impl Settings {
         let words: Vec<_> = words.iter().map(String::as_str).collect();
         if let Some(reason) = self.take(name, &words)? {
             self.notes.push(format!("{location}: '{name}' stays as it is: {reason}"));
-        } else if let Some(row) = names::index(name).map(|index| &ROWS[index])
-            && let Meaning::Tuning(reason) = row.4
-            && self.get(name) != Some(row.2)
-        {
-            self.notes.push(format!("{location}: '{name}' has no effect here: {reason}"));
+        } else if let Some(note) = self.without_effect(name) {
+            self.notes.push(format!("{location}: {note}"));
         }
         Ok(())
+    }
+
+    /// Returns a note for the log if a setting only tunes Redis and differs from its default.
+    pub fn without_effect(&self, name: &str) -> Option<String> {
+        let row = &ROWS[names::index(name)?];
+        let Meaning::Tuning(reason) = row.4 else { return None };
+        (self.get(name) != Some(row.2)).then(|| format!("'{name}' has no effect here: {reason}"))
     }
 
     /// Sets a setting, also one that CONFIG SET may not change. For settings that the program makes itself.
@@ -83,7 +88,11 @@ impl Settings {
 
     /// Sets a setting. Returns the reason if the default stays and that does no harm.
     fn take(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
-        let index = names::index(name).ok_or("Bad directive or wrong number of arguments")?;
+        let index = names::index(name).ok_or(match name {
+            "loadmodule" => "this server cannot load modules",
+            "rename-command" => "commands keep their names here: take them from users with ACL rules",
+            _ => "Bad directive or wrong number of arguments",
+        })?;
         let row = &ROWS[index];
         let text = row.1.canonical(words, &self.texts[index])?;
         let (text, reason) = match row.4 {
@@ -99,7 +108,7 @@ impl Settings {
     ///
     /// # Errors
     ///
-    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable, is named
+    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable and would change, is named
     /// twice, or gets an invalid value.
     pub fn with(&self, pairs: &[(String, String)]) -> Result<(Settings, Config), SetError> {
         let mut new = self.clone();
@@ -109,8 +118,12 @@ impl Settings {
             names::index(name).ok_or_else(|| SetError::Unknown(name.clone()))?;
         }
         for (number, (name, value)) in pairs.iter().enumerate() {
-            let changes = names::index(name).is_some_and(|index| ROWS[index].3 == Change::Live);
-            if !changes {
+            // Tools set the value that they want without looking first. That is no change if it holds already.
+            let is_allowed = |index: usize| {
+                let (row, now) = (&ROWS[index], &self.texts[index]);
+                row.3 == Change::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)
+            };
+            if !names::index(name).is_some_and(is_allowed) {
                 return Err(refused(name, "can't set immutable config"));
             }
             if pairs[..number].iter().any(|(earlier, _)| names::index(earlier) == names::index(name)) {
@@ -177,7 +190,7 @@ mod tests {
         assert_eq!(settings.take("shutdown-timeout", &["10"]), Ok(None));
         assert!(settings.take("shutdown-timeout", &["16"]).unwrap().is_some());
         assert_eq!(settings.get("shutdown-timeout"), Some("10"));
-        assert!(settings.put("unixsocket", &["/tmp/socket"]).is_err());
+        assert!(settings.put("syslog-enabled", &["yes"]).is_err());
     }
 
     #[test]

@@ -65,6 +65,15 @@ pub struct OutputLimit {
     pub soft_s: u64,
 }
 
+/// Limits of a log of commands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogLimit {
+    /// Duration or size from which a command is added; [`u64::MAX`] if the log is off.
+    pub threshold: u64,
+    /// Most entries.
+    pub len_max: usize,
+}
+
 /// Form in which clients learn the address of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EndpointType {
@@ -90,8 +99,13 @@ pub enum DebugFor {
 /// Validated settings.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Port that clients connect to; 0 lets the system choose, or is none if there is a port for TLS.
+    /// Port that clients connect to; 0 lets the system choose, or is none beside a port for TLS or a Unix
+    /// socket.
     pub port: u16,
+    /// Path of the Unix socket, if there is one.
+    pub unix_socket: Option<PathBuf>,
+    /// Its permissions. Without them, it is for the owner only.
+    pub unix_socket_mode: Option<u32>,
     /// Port for HTTP; 0 for none.
     pub http_port: u16,
     /// A password that is good only for `/metrics`; empty for none.
@@ -201,11 +215,18 @@ pub struct Config {
     pub query_buffer_bytes_max: u64,
     /// Longest argument, bytes.
     pub bulk_bytes_max: usize,
-    /// Duration beyond which a command is added to the slow log, microseconds. A negative value turns the
-    /// slow log off.
-    pub slowlog_slower_than_us: i64,
-    /// Most entries in the slow log.
-    pub slowlog_len_max: usize,
+    /// Limits of the slow log. Its threshold is in microseconds.
+    pub slow_log: LogLimit,
+    /// Limits of the log of large requests. Its threshold is in bytes.
+    pub large_request_log: LogLimit,
+    /// Limits of the log of large replies. Its threshold is in bytes.
+    pub large_reply_log: LogLimit,
+    /// Duration from which the latency monitor records an event; [`Duration::MAX`] if it is off.
+    pub latency_threshold: Duration,
+    /// True if the distribution of each command's durations is recorded.
+    pub latency_tracking: bool,
+    /// The percentiles of these durations that INFO shows.
+    pub latency_percentiles: Vec<f64>,
     /// Keyspace events that are published (`notify-keyspace-events`).
     pub notify: Classes,
     /// Clients that may use DEBUG.
@@ -252,6 +273,11 @@ impl Config {
         let number = |name| text(name).parse::<u64>().unwrap_or_default();
         let port = |name| u16::try_from(number(name)).unwrap_or_default();
         let size = |name| usize::try_from(number(name)).unwrap_or(usize::MAX);
+        // A threshold of -1 turns a log off.
+        let log_limit = |threshold, len_max| LogLimit {
+            threshold: text(threshold).parse().unwrap_or(u64::MAX),
+            len_max: size(len_max),
+        };
         if !yes("appendonly") && !text("save").is_empty() {
             let reason = "there are no snapshots: appendonly yes keeps every write, save \"\" and appendonly no keep nothing";
             return Err(("save", reason.into()));
@@ -292,11 +318,18 @@ impl Config {
             );
             return Err((first, reason));
         }
+        if yes("cluster-enabled") && port(first) == 0 && !text("unixsocket").is_empty() {
+            return Err(("port", "a node of a cluster needs a port beside its unixsocket".into()));
+        }
         if text("appenddirname").is_empty() || text("appenddirname").contains('/') {
             return Err(("appenddirname", "appenddirname can't be a path, just a dirname".into()));
         }
         Ok(Config {
             port: port("port"),
+            unix_socket: Some(text("unixsocket"))
+                .filter(|path| !path.is_empty())
+                .map(|path| PathBuf::from(text("dir")).join(path)),
+            unix_socket_mode: u32::from_str_radix(text("unixsocketperm"), 8).ok().filter(|mode| *mode != 0),
             http_port: port("http-port"),
             metrics_token: owned("metrics-token"),
             tls,
@@ -362,8 +395,21 @@ impl Config {
             output_limit_pubsub: OutputLimit::of(text("client-output-buffer-limit"), "pubsub"),
             query_buffer_bytes_max: number("client-query-buffer-limit"),
             bulk_bytes_max: size("proto-max-bulk-len"),
-            slowlog_slower_than_us: text("slowlog-log-slower-than").parse().unwrap_or(-1),
-            slowlog_len_max: size("slowlog-max-len"),
+            slow_log: log_limit("slowlog-log-slower-than", "slowlog-max-len"),
+            large_request_log: log_limit(
+                "commandlog-request-larger-than",
+                "commandlog-large-request-max-len",
+            ),
+            large_reply_log: log_limit("commandlog-reply-larger-than", "commandlog-large-reply-max-len"),
+            latency_threshold: match number("latency-monitor-threshold") {
+                0 => Duration::MAX,
+                milliseconds => Duration::from_millis(milliseconds),
+            },
+            latency_tracking: yes("latency-tracking"),
+            latency_percentiles: text("latency-tracking-info-percentiles")
+                .split(' ')
+                .flat_map(str::parse)
+                .collect(),
             notify: Classes::parse(text("notify-keyspace-events")).unwrap_or_default(),
             debug_for: match text("enable-debug-command") {
                 "no" => DebugFor::Nobody,

@@ -33,6 +33,8 @@ pub struct Log {
     asked: AtomicU32,
     /// Ranges whose last rewrite failed, one bit each.
     rewrite_failed: AtomicU32,
+    /// Number of ranges that were rewritten since the start.
+    rewrites: AtomicU64,
     /// Time at which everything was last known to be on disk, Unix seconds: LASTSAVE.
     saved_s: AtomicU64,
     /// Locks of [`Log::intake`], one for each range.
@@ -57,6 +59,7 @@ impl Log {
             asks: AtomicU64::new(0),
             asked: AtomicU32::new(0),
             rewrite_failed: AtomicU32::new(0),
+            rewrites: AtomicU64::new(0),
             saved_s: AtomicU64::new(time::now_ms() / 1_000),
             intake: Default::default(),
         };
@@ -174,6 +177,11 @@ impl Log {
         self.rewrite_failed.load(Ordering::Relaxed) != 0
     }
 
+    /// Returns the number of ranges that were rewritten since the start.
+    pub fn rewrites(&self) -> u64 {
+        self.rewrites.load(Ordering::Relaxed)
+    }
+
     /// Records that everything is on disk now.
     pub fn saved(&self) {
         self.saved_s.store(time::now_ms() / 1_000, Ordering::Relaxed);
@@ -248,6 +256,7 @@ impl Log {
         match result {
             Ok(report) => {
                 self.saved();
+                self.rewrites.fetch_add(1, Ordering::Relaxed);
                 self.rewrite_failed.fetch_and(!(1 << range), Ordering::Relaxed);
                 tracing::info!(
                     range,

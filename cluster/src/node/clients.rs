@@ -1,14 +1,15 @@
 //! The registry of clients: for CLIENT LIST, CLIENT KILL and CLIENT PAUSE.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use dashmap::DashMap;
 use parking_lot::Mutex;
 use shared::rt::time::Instant;
 use tokio::sync::{oneshot, watch};
 
+use super::traffic::{ClientTraffic, Traffic};
 use crate::pubsub::outbox::Outbox;
 
 /// The facts about a client that other connections can see.
@@ -19,6 +20,8 @@ pub struct Client {
     pub peer: SocketAddr,
     /// Address of the node that the client connected to.
     pub local: SocketAddr,
+    /// Path of the Unix socket, if it came that way. `peer` is then the loopback address.
+    pub unix_socket: OnceLock<String>,
     /// True if its connection is encrypted.
     pub encrypted: bool,
     /// Time of the connection, Unix milliseconds.
@@ -39,13 +42,35 @@ pub struct Client {
     pub outbox: Arc<Outbox>,
     /// Set while the client waits for keys. CLIENT UNBLOCK sends through it; true answers with an error.
     pub unblock: Mutex<Option<oneshot::Sender<bool>>>,
+    /// True while it waits for something else than keys: replicas, the disk, another node, or a pause.
+    pub waits: AtomicBool,
+    /// MONITOR.
+    pub monitors: AtomicBool,
+    /// True if a replica gets the log over this connection.
+    pub is_replica: AtomicBool,
+    /// CLIENT CAPA REDIRECT.
+    pub follows_redirects: AtomicBool,
+    /// READONLY.
+    pub readonly: AtomicBool,
+    /// CLIENT NO-TOUCH.
+    pub no_touch: AtomicBool,
+    /// Its bytes and requests so far.
+    pub traffic: ClientTraffic,
+    /// Bytes of its running requests, and of those that have not run yet.
+    pub input_bytes: AtomicUsize,
+    /// Bytes of replies that its socket has not taken yet.
+    pub unsent_bytes: AtomicUsize,
+    /// Bytes of the requests queued after MULTI.
+    pub queued_bytes: AtomicUsize,
+    /// Number of keys that it watches.
+    pub watched: AtomicUsize,
     /// Number of requests queued after MULTI; -1 without MULTI.
     pub queued: AtomicI64,
     /// Number of its subscriptions to channels, patterns and sharded channels.
     pub listens: [AtomicUsize; 3],
     /// True if it uses RESP3.
     pub resp3: AtomicBool,
-    /// The row of its last command in the table, plus one.
+    /// The row of its last command or subcommand, plus one.
     pub last_command: AtomicUsize,
 }
 
@@ -53,6 +78,33 @@ impl Client {
     /// True if it has any subscription.
     pub fn subscribed(&self) -> bool {
         self.listens.iter().any(|count| count.load(Ordering::Relaxed) > 0)
+    }
+
+    /// Its address as CLIENT LIST shows it.
+    pub fn address(&self) -> String {
+        self.unix_socket.get().map_or_else(|| self.peer.to_string(), |path| format!("{path}:0"))
+    }
+
+    /// The address that it connected to, in the same form.
+    pub fn local_address(&self) -> String {
+        self.unix_socket.get().map_or_else(|| self.local.to_string(), |path| format!("{path}:0"))
+    }
+
+    /// Bytes of replies and messages that wait for it.
+    pub fn output_bytes(&self) -> usize {
+        self.unsent_bytes.load(Ordering::Relaxed) + self.outbox.bytes()
+    }
+
+    /// Bytes of all its requests, replies and messages that the node holds.
+    pub fn memory(&self) -> usize {
+        self.input_bytes.load(Ordering::Relaxed)
+            + self.queued_bytes.load(Ordering::Relaxed)
+            + self.output_bytes()
+    }
+
+    /// True if its request waits, for keys or for something else.
+    pub fn is_waiting(&self) -> bool {
+        self.waits.load(Ordering::Relaxed) || self.blocked()
     }
 
     /// True if it waits for keys.
@@ -75,6 +127,8 @@ pub struct Clients {
     by_id: DashMap<u64, Arc<Client>, foldhash::fast::RandomState>,
     last_id: AtomicU64,
     count: AtomicUsize,
+    /// The traffic of the clients that have left. Its lock keeps a client from being counted twice or never.
+    gone: Mutex<Traffic>,
     pausing: AtomicBool,
     pause: watch::Sender<Option<Paused>>,
 }
@@ -85,6 +139,7 @@ impl Default for Clients {
             by_id: DashMap::default(),
             last_id: AtomicU64::new(0),
             count: AtomicUsize::new(0),
+            gone: Mutex::default(),
             pausing: AtomicBool::new(false),
             pause: watch::Sender::new(None),
         }
@@ -99,6 +154,7 @@ impl Clients {
             id,
             peer,
             local,
+            unix_socket: OnceLock::new(),
             encrypted,
             since_ms: now_ms,
             last_ms: AtomicU64::new(now_ms),
@@ -109,6 +165,17 @@ impl Clients {
             tracks: AtomicBool::new(false),
             outbox: Arc::new(Outbox::new(id)),
             unblock: Mutex::new(None),
+            waits: AtomicBool::new(false),
+            monitors: AtomicBool::new(false),
+            is_replica: AtomicBool::new(false),
+            follows_redirects: AtomicBool::new(false),
+            readonly: AtomicBool::new(false),
+            no_touch: AtomicBool::new(false),
+            traffic: ClientTraffic::default(),
+            input_bytes: AtomicUsize::new(0),
+            unsent_bytes: AtomicUsize::new(0),
+            queued_bytes: AtomicUsize::new(0),
+            watched: AtomicUsize::new(0),
             queued: AtomicI64::new(-1),
             listens: Default::default(),
             resp3: AtomicBool::new(false),
@@ -125,9 +192,17 @@ impl Clients {
         if shared::rt::sim::strikes("client-not-forgotten") {
             return;
         }
-        if self.by_id.remove(&id).is_some() {
+        let mut gone = self.gone.lock();
+        if let Some((_, client)) = self.by_id.remove(&id) {
+            *gone = gone.plus(client.traffic.total());
             self.count.fetch_sub(1, Ordering::Relaxed);
         }
+    }
+
+    /// The traffic of all clients since the start.
+    pub fn traffic(&self) -> Traffic {
+        let gone = self.gone.lock();
+        self.by_id.iter().fold(*gone, |sum, client| sum.plus(client.traffic.total()))
     }
 
     /// The client with this id.

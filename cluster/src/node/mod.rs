@@ -9,21 +9,27 @@
 //! - [`clients`]: the registry of all clients. [`workers`]: the threads that serve them. [`busy_poll`]: their
 //!   busy polling.
 //! - [`invalidations`]: removals of keys by pattern. [`hot_keys`]: the most used keys.
-//! - [`stats`]: counters for INFO. [`histogram`]: durations. [`slowlog`]: recent slow commands.
+//! - [`stats`]: counters for INFO. [`traffic`]: those of connections. [`histogram`], [`latency`]: durations.
+//! - [`monitors`]: clients that see all requests. [`command_log`]: recent slow and large commands.
+//!   [`redaction`]: hides passwords from both.
 
 pub mod busy_poll;
 pub mod clients;
+pub mod command_log;
 pub mod digests;
 pub mod histogram;
 pub mod hot_keys;
 pub mod invalidations;
+pub mod latency;
 pub mod migration_job;
 pub mod migrations;
+pub mod monitors;
+pub mod redaction;
 pub mod replicas;
 pub mod role;
 pub mod sent;
-pub mod slowlog;
 pub mod stats;
+pub mod traffic;
 pub mod workers;
 
 use std::path::PathBuf;
@@ -33,11 +39,13 @@ use parking_lot::RwLock;
 use shared::rt::tls::pem::BadPem;
 
 use self::clients::Clients;
+use self::command_log::CommandLogs;
 use self::hot_keys::HotKeys;
 use self::invalidations::Invalidations;
+use self::latency::LatencyMonitor;
 use self::migrations::SlotMigrations;
+use self::monitors::Monitors;
 use self::role::Replication;
-use self::slowlog::SlowLog;
 use self::stats::{Proxy, Stats};
 use self::workers::Workers;
 use crate::bus::Bus;
@@ -66,8 +74,12 @@ pub struct Node {
     pub clients: Clients,
     /// Counters for INFO.
     pub stats: Stats,
-    /// Recent slow commands (`SLOWLOG`).
-    pub slowlog: SlowLog,
+    /// Recent slow and large commands (`SLOWLOG`, `COMMANDLOG`).
+    pub command_logs: CommandLogs,
+    /// Recent spikes of latency (`LATENCY`).
+    pub latency: LatencyMonitor,
+    /// Clients that see all requests (`MONITOR`).
+    pub monitors: Monitors,
     /// Removals of keys by pattern (`INVALIDATE`).
     pub invalidations: Invalidations,
     /// The most used keys (`HOTKEYS`).
@@ -124,6 +136,11 @@ impl Node {
             logging::set_level(&config.loglevel);
         }
         self.pubsub.set_limit(config.output_limit_pubsub);
+        self.stats.track_latency(config.latency_tracking);
+        pairs
+            .iter()
+            .filter_map(|(name, _)| new.without_effect(name))
+            .for_each(|note| tracing::info!("{note}"));
         self.log.configure(&config);
         if let Some(bus) = &self.bus {
             bus.configure(&config);

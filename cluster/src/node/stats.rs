@@ -1,14 +1,17 @@
 //! Counters of the node, for INFO.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use shared::rt::rng;
 use shared::rt::time::Duration;
 
+use super::clients::Clients;
 use super::histogram::Histogram;
+use super::latency::{Counts, Distribution};
+use super::traffic::{Rates, Traffic};
 use crate::command::CommandError;
 use crate::keyspace::Keyspace;
 
@@ -23,10 +26,18 @@ const FURTHER_CODES: &str = "ERRORSTATS_OVERFLOW";
 pub struct Stats {
     connections: AtomicU64,
     rejected: AtomicU64,
-    commands: AtomicU64,
     unblocked: AtomicU64,
     evicted: AtomicU64,
+    counters: [AtomicU64; Counter::COUNT],
     by_command: Box<[CommandStats]>,
+    /// The setting `latency-tracking`.
+    tracks_latency: AtomicBool,
+    /// The traffic of the clients at the last reset.
+    traffic_before: Mutex<Traffic>,
+    /// The present traffic of the clients.
+    pub rates: Mutex<Rates>,
+    /// The most memory that was seen in use, bytes.
+    peak_bytes: AtomicU64,
     /// The counters of the keyspace at the last reset.
     lookups_before: Mutex<Lookups>,
     errors: Mutex<BTreeMap<String, u64>>,
@@ -34,6 +45,29 @@ pub struct Stats {
     pub command_durations: Histogram,
     /// Counters of the HTTP port.
     pub http: HttpStats,
+}
+
+/// Counters that only INFO reads.
+#[derive(Debug, Clone, Copy)]
+pub enum Counter {
+    /// Clients that were disconnected because of `client-query-buffer-limit`.
+    QueryLimitDisconnections,
+    /// Clients that were disconnected because they did not read.
+    OutputLimitDisconnections,
+    /// Bytes that came from the primary.
+    ReplicationInputBytes,
+    /// Bytes that went to replicas.
+    ReplicationOutputBytes,
+    /// Replicas that needed a full sync of at least one range.
+    FullSyncs,
+    /// Replicas that got all that they lacked from the log.
+    PartialSyncs,
+    /// Time for removing expired keys in the background, microseconds.
+    ExpiryMicros,
+}
+
+impl Counter {
+    const COUNT: usize = Counter::ExpiryMicros as usize + 1;
 }
 
 /// Counters of the HTTP port, since the start.
@@ -50,7 +84,10 @@ pub struct HttpStats {
 /// The counters of one command.
 #[derive(Default)]
 struct CommandStats {
+    /// Calls that are not in `durations`. So a call costs one addition with and without `latency-tracking`.
     calls: AtomicU64,
+    /// The first call makes it, because most commands are never used.
+    durations: OnceLock<Distribution>,
     nanos: AtomicU64,
     rejected: AtomicU64,
     failed: AtomicU64,
@@ -62,6 +99,8 @@ pub struct CommandCalls {
     pub calls: u64,
     /// Duration of all calls, microseconds.
     pub took_us: u64,
+    /// Durations of the calls that ran here while `latency-tracking` was on.
+    pub durations: Counts,
     /// Number of calls that were refused before they ran.
     pub rejected: u64,
     /// Number of calls that returned an error.
@@ -74,9 +113,13 @@ impl Stats {
         Stats {
             connections: AtomicU64::new(0),
             rejected: AtomicU64::new(0),
-            commands: AtomicU64::new(0),
             unblocked: AtomicU64::new(0),
             evicted: AtomicU64::new(0),
+            counters: Default::default(),
+            tracks_latency: AtomicBool::new(false),
+            traffic_before: Mutex::default(),
+            rates: Mutex::default(),
+            peak_bytes: AtomicU64::new(0),
             by_command: (0..commands).map(|_| CommandStats::default()).collect(),
             lookups_before: Mutex::default(),
             errors: Mutex::default(),
@@ -145,9 +188,29 @@ impl Stats {
         self.rejected.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Counts handled requests.
-    pub fn ran(&self, commands: u64) {
-        self.commands.fetch_add(commands, Ordering::Relaxed);
+    /// Adds to a counter.
+    pub fn count(&self, counter: Counter, more: u64) {
+        self.counters[counter as usize].fetch_add(more, Ordering::Relaxed);
+    }
+
+    /// The value of a counter.
+    pub fn counted(&self, counter: Counter) -> u64 {
+        self.counters[counter as usize].load(Ordering::Relaxed)
+    }
+
+    /// Turns the recording of each command's durations on or off.
+    pub fn track_latency(&self, is_on: bool) {
+        self.tracks_latency.store(is_on, Ordering::Relaxed);
+    }
+
+    /// Takes the memory in use as a sample, bytes. Returns the largest sample.
+    pub fn sample_memory(&self, used: u64) -> u64 {
+        self.peak_bytes.fetch_max(used, Ordering::Relaxed).max(used)
+    }
+
+    /// The traffic of all clients since the last reset.
+    pub fn traffic(&self, clients: &Clients) -> Traffic {
+        clients.traffic().since(*self.traffic_before.lock())
     }
 
     /// Counts a blocked client that was served.
@@ -160,11 +223,15 @@ impl Stats {
         self.evicted.fetch_add(keys, Ordering::Relaxed);
     }
 
-    /// Counts calls of the command at this index of the table, and their duration.
-    pub fn called(&self, index: usize, calls: u64, took: Duration) {
-        if let Some(stats) = self.by_command.get(index) {
+    /// Counts calls of the command or subcommand in this row, and their duration. Each counts with their mean.
+    /// A forwarded call has no duration.
+    pub fn called(&self, row: usize, calls: u64, took: Duration) {
+        let (Some(stats), took_ns) = (self.by_command.get(row), took.as_nanos() as u64) else { return };
+        stats.nanos.fetch_add(took_ns, Ordering::Relaxed);
+        if took_ns > 0 && self.tracks_latency.load(Ordering::Relaxed) {
+            stats.durations.get_or_init(Distribution::default).add(calls, took_ns / calls.max(1));
+        } else {
             stats.calls.fetch_add(calls, Ordering::Relaxed);
-            stats.nanos.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
         }
     }
 
@@ -192,20 +259,24 @@ impl Stats {
         *errors.entry(if is_counted { code } else { FURTHER_CODES.to_owned() }).or_default() += 1;
     }
 
-    /// Number of connections, refused connections, commands, served blocked clients, and evicted keys.
-    pub fn totals(&self) -> [u64; 5] {
-        [&self.connections, &self.rejected, &self.commands, &self.unblocked, &self.evicted]
+    /// Number of connections, refused connections, served blocked clients, and evicted keys.
+    pub fn totals(&self) -> [u64; 4] {
+        [&self.connections, &self.rejected, &self.unblocked, &self.evicted]
             .map(|counter| counter.load(Ordering::Relaxed))
     }
 
-    /// The counters of each command, in the order of the table.
+    /// The counters of each command and subcommand, in the order of their rows.
     pub fn by_command(&self) -> impl Iterator<Item = CommandCalls> {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        self.by_command.iter().map(move |stats| CommandCalls {
-            calls: load(&stats.calls),
-            took_us: load(&stats.nanos) / 1_000,
-            rejected: load(&stats.rejected),
-            failed: load(&stats.failed),
+        self.by_command.iter().map(move |stats| {
+            let durations = stats.durations.get().map(Distribution::counts).unwrap_or_default();
+            CommandCalls {
+                calls: load(&stats.calls) + durations.total(),
+                durations,
+                took_us: load(&stats.nanos) / 1_000,
+                rejected: load(&stats.rejected),
+                failed: load(&stats.failed),
+            }
         })
     }
 
@@ -225,13 +296,16 @@ impl Stats {
     }
 
     /// Resets all counters.
-    pub fn reset(&self, keyspace: &Keyspace) {
+    pub fn reset(&self, keyspace: &Keyspace, clients: &Clients) {
+        *self.traffic_before.lock() = clients.traffic();
+        self.by_command.iter().filter_map(|stats| stats.durations.get()).for_each(Distribution::clear);
         *self.lookups_before.lock() = Lookups::of(keyspace);
-        let totals = [&self.connections, &self.rejected, &self.commands, &self.unblocked, &self.evicted];
+        let totals = [&self.connections, &self.rejected, &self.unblocked, &self.evicted];
         let by_command = self.by_command.iter();
         let by_command =
             by_command.flat_map(|stats| [&stats.calls, &stats.nanos, &stats.rejected, &stats.failed]);
-        totals.into_iter().chain(by_command).for_each(|counter| counter.store(0, Ordering::Relaxed));
+        let all = totals.into_iter().chain(&self.counters).chain(by_command);
+        all.for_each(|counter| counter.store(0, Ordering::Relaxed));
         self.errors.lock().clear();
     }
 }

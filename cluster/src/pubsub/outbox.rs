@@ -20,6 +20,7 @@ struct Inner {
     bytes: usize,
     waker: Option<Waker>,
     closed: bool,
+    over_limit: bool,
 }
 
 impl Outbox {
@@ -57,6 +58,22 @@ impl Outbox {
         if let Some(waker) = waker {
             waker.wake();
         }
+    }
+
+    /// Closes it because the client did not read its messages.
+    pub fn close_for_limit(&self) {
+        self.inner.lock().over_limit = true;
+        self.close();
+    }
+
+    /// True after [`Outbox::close_for_limit`].
+    pub fn was_over_limit(&self) -> bool {
+        self.inner.lock().over_limit
+    }
+
+    /// Number of queued messages.
+    pub fn count(&self) -> usize {
+        self.inner.lock().messages.len()
     }
 
     /// Number of queued bytes.

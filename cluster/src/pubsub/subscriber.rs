@@ -100,7 +100,7 @@ impl Subscriber {
                 queued,
                 "a subscriber does not take its messages: disconnected"
             );
-            self.outbox.close();
+            self.outbox.close_for_limit();
         }
     }
 

@@ -21,6 +21,7 @@ use super::entries;
 use super::frame::{self, Frame, HEADER_BYTES, RANGE_DIGESTS_BYTES_MAX, RangeDigests, SyncMode};
 use crate::node::Node;
 use crate::node::replicas::{Ack, Listed};
+use crate::node::stats::Counter;
 use crate::topology::CopyId;
 use crate::topology::nodes_conf::extensions;
 
@@ -204,6 +205,7 @@ impl<'f> Feed<'f> {
             }
             written => written,
         };
+        self.node.stats.count(Counter::ReplicationOutputBytes, self.output.len() as u64);
         self.output.clear();
         self.output.shrink_to(4 * WRITE_BYTES);
         Ok(written.map_err(|_| FeedError::Silent)??)
@@ -234,6 +236,9 @@ impl<'f> Feed<'f> {
             modes[range] = SyncMode::Partial;
         }
         self.active = modes.map(|mode| mode == SyncMode::Partial);
+        self.node
+            .stats
+            .count(if self.active.contains(&false) { Counter::FullSyncs } else { Counter::PartialSyncs }, 1);
         tracing::info!(
             full = modes.iter().filter(|mode| **mode == SyncMode::Full).count(),
             "a replica asks for what it lacks"

@@ -26,6 +26,7 @@ use crate::engine::slots::transfer::ShardSlots;
 use crate::node::Node;
 use crate::node::replicas::Ack;
 use crate::node::role::{LinkState, Role};
+use crate::node::stats::Counter;
 use crate::topology::nodes_conf::extensions;
 use crate::topology::{Moves, Source, Transfers};
 
@@ -275,7 +276,9 @@ impl Link<'_> {
                 return Ok(found);
             }
             let read = timeout(self.repl_timeout, self.stream.read_buf(&mut self.input)).await;
-            if read.map_err(|_| ConnectionError::Silent)?? == 0 {
+            let bytes = read.map_err(|_| ConnectionError::Silent)??;
+            self.node.stats.count(Counter::ReplicationInputBytes, bytes as u64);
+            if bytes == 0 {
                 return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
             }
         }

@@ -36,11 +36,12 @@ pub enum BlockedOn {
 
 /// The time until which CLIENT PAUSE holds back a command, if it does.
 pub(super) fn paused_until(paused: &Paused, spec: &CommandSpec, session: &Session) -> Option<Instant> {
-    let writes = spec.has(flag::WRITE) || spec.name == "publish" || spec.name == "spublish";
+    let writes =
+        |spec: &CommandSpec| spec.has(flag::WRITE) || matches!(spec.name, "publish" | "spublish" | "pfcount");
     let queue = session.transaction.iter().flat_map(|transaction| &transaction.queue);
-    let exec_writes = spec.name == "exec" && queue.into_iter().any(|(found, _)| found.spec.has(flag::WRITE));
+    let exec_writes = spec.name == "exec" && queue.into_iter().any(|(found, _)| writes(found.spec));
     // These commands always run, so that a pause can be ended.
     let always = matches!(spec.name, "client" | "shutdown" | "quit" | "replconf");
-    let held = !always && (paused.all || writes || exec_writes);
+    let held = !always && (paused.all || writes(spec) || exec_writes);
     (held && paused.until > Instant::now()).then_some(paused.until)
 }

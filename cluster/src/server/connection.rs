@@ -1,8 +1,9 @@
 //! A connection: reads from the socket, runs every complete request, and answers all of them with one write.
 //! [`waits`]: waits between requests. [`unsent`]: holds back replies until their writes were sent to the
-//! replicas. [`socket`]: the node's end of the connection.
+//! replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
 
 mod socket;
+pub(super) mod unix;
 mod unsent;
 mod waits;
 
@@ -11,6 +12,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
 use shared::limits::{
@@ -29,6 +31,7 @@ use super::dispatch::{BatchOutcome, Next, RequestBatch};
 use super::scratch::{READ_BYTES, SCRATCH, Scratch};
 use super::session::Session;
 use crate::config::Config;
+use crate::node::stats::Counter;
 use crate::node::{Node, busy_poll};
 use crate::pubsub::outbox::Taken;
 
@@ -82,10 +85,8 @@ pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, l
         stream.say_goodbye();
         return;
     }
-    node.stats.connected();
-    let client = node.clients.add(peer, local, stream.is_encrypted(), time::now_ms());
-    let authenticated = node.config().requirepass.is_empty();
-    let mut connection = Connection::new(node, Socket::Tcp(stream), Session::new(client, authenticated));
+    let session = new_session(&node, peer, local, stream.is_encrypted());
+    let mut connection = Connection::new(node, Socket::Tcp(stream), session);
     if let Some(stream) = connection.stream.tcp().filter(|stream| stream.is_encrypted())
         && let Err(error) = handshake(stream).await
     {
@@ -94,6 +95,13 @@ pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, l
     let why = connection.run().await;
     connection.stream.tcp().into_iter().for_each(TcpStream::say_goodbye);
     tracing::trace!(id = connection.session.client.id, ?why, "connection ended");
+}
+
+/// Registers an accepted client, and returns its session.
+fn new_session(node: &Node, peer: SocketAddr, local: SocketAddr, encrypted: bool) -> Session {
+    node.stats.connected();
+    let client = node.clients.add(peer, local, encrypted, time::now_ms());
+    Session::new(client, node.config().requirepass.is_empty())
 }
 
 /// Serves a client inside this process until it drops its end.
@@ -157,6 +165,10 @@ impl Drop for Connection {
         self.session.watch.end(&self.node.keyspace);
         if self.unsent.is_some() {
             self.node.replication.feeds.sent.leave(self.session.client.id);
+        }
+        self.node.monitors.remove(&self.session.client);
+        if self.session.client.outbox.was_over_limit() {
+            self.node.stats.count(Counter::OutputLimitDisconnections, 1);
         }
         self.node.clients.remove(self.session.client.id);
     }
@@ -231,6 +243,7 @@ impl Connection {
                 if filled == 0 {
                     return Poll::Ready(Err(CloseReason::Gone));
                 }
+                self.session.client.traffic.read(filled);
                 let input = std::mem::take(&mut scratch.input);
                 let (consumed, suspend) = self.run_requests(&input[..filled], scratch);
                 self.input.extend_from_slice(&input[consumed..filled]);
@@ -268,6 +281,7 @@ impl Connection {
     /// Ends the connection if more bytes wait than `client-output-buffer-limit` allows.
     fn check_limit(&mut self) -> Result<(), CloseReason> {
         let unsent = (self.output.len() - self.sent) as u64;
+        self.session.client.unsent_bytes.store(unsent as usize, Ordering::Relaxed);
         if unsent <= READ_BYTES as u64 {
             self.over_since = None;
             return Ok(());
@@ -288,6 +302,7 @@ impl Connection {
         let over_long = self.over_since.is_some_and(|since| since.elapsed() >= soft);
         if limit.hard_bytes > 0 && unsent > limit.hard_bytes || over_long {
             tracing::warn!(id = self.session.client.id, unsent, "closing a client that takes no replies");
+            self.node.stats.count(Counter::OutputLimitDisconnections, 1);
             return Err(CloseReason::Gone);
         }
         Ok(())
@@ -297,6 +312,7 @@ impl Connection {
     /// of bytes that were used, and the event that the last request waits for.
     fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspend) {
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
+        self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
         // CONFIG SET also protects programs whose connections stay open for months.
         self.session.consistency = self.session.asked_consistency.unwrap_or(batch.config.consistency);
         if self.session.tracking.is_some() {
@@ -329,6 +345,7 @@ impl Connection {
                             id = self.session.client.id,
                             "closing a client beyond client-query-buffer-limit"
                         );
+                        self.node.stats.count(Counter::QueryLimitDisconnections, 1);
                         consumed = input.len();
                         self.closing = true;
                     }
@@ -345,6 +362,7 @@ impl Connection {
                 }
             }
         };
+        self.session.client.input_bytes.store(input.len() - consumed, Ordering::Relaxed);
         let outcome = batch.end(&mut self.session);
         (consumed, Suspend { outcome, own: Vec::new(), blocked_on, yields })
     }
@@ -355,7 +373,10 @@ impl Connection {
         if self.output.is_empty() {
             while !rest.is_empty() {
                 match self.stream.poll_write(cx, rest) {
-                    Poll::Ready(Ok(written)) => rest = &rest[written..],
+                    Poll::Ready(Ok(written)) => {
+                        self.session.client.traffic.wrote(written);
+                        rest = &rest[written..];
+                    }
                     Poll::Ready(Err(_)) => return Err(CloseReason::Gone),
                     Poll::Pending => break,
                 }
@@ -383,7 +404,10 @@ impl Connection {
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         while self.sent < self.output.len() {
             let written = ready!(self.stream.poll_write(cx, &self.output[self.sent..]));
-            self.sent += written.map_err(|_| CloseReason::Gone)?;
+            let written = written.map_err(|_| CloseReason::Gone)?;
+            self.sent += written;
+            self.session.client.traffic.wrote(written);
+            self.session.client.unsent_bytes.store(self.output.len() - self.sent, Ordering::Relaxed);
         }
         self.sent = 0;
         if self.output.capacity() > READ_BYTES {
@@ -399,7 +423,10 @@ impl Connection {
         let read = ready!(pin!(self.stream.read_buf(&mut self.input)).poll(cx));
         match read {
             Ok(0) | Err(_) => Poll::Ready(Err(CloseReason::Gone)),
-            Ok(_) => Poll::Ready(Ok(())),
+            Ok(bytes) => {
+                self.session.client.traffic.read(bytes);
+                Poll::Ready(Ok(()))
+            }
         }
     }
 }

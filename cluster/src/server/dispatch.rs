@@ -12,7 +12,9 @@ use shared::rt::time::Instant;
 use super::barrier::{Barrier, ReplyDependencies};
 use super::blocked::{self, BlockedOn};
 use super::command::cluster::endpoint;
+use super::command::connection::client::redirect_to_primary;
 use super::command::{Found, Handler, SessionContext, table, transaction};
+use super::monitor::{self, Caller};
 use super::prefetch::Prefetch;
 use super::scratch::Scratch;
 use super::session::{Replies, Session};
@@ -111,7 +113,7 @@ impl<'b> RequestBatch<'b> {
     /// Ends the batch: counts its commands, and returns what its replies must wait for.
     pub(super) fn end(mut self, session: &mut Session) -> BatchOutcome {
         self.timing.flush(&self.node.stats);
-        self.node.stats.ran(self.commands);
+        session.client.traffic.ran(self.commands);
         session.show(self.clock.now_ms, self.timing.last_command());
         BatchOutcome {
             barriers: self.dependencies.barriers(
@@ -269,6 +271,10 @@ impl<'b> RequestBatch<'b> {
         effects: &mut PendingEffects,
         reply: &mut Reply<'_>,
     ) -> Result<Ran, CommandError> {
+        let is_monitored = self.node.monitors.any();
+        if is_monitored && !monitor::is_shown_late(found) {
+            monitor::feed(self.node, session, found, &args, Caller::Client);
+        }
         self.timing.begin(found, &args, &self.node.stats);
         if let Some(tracking) = &session.tracking {
             tracking.reads(self.node, found.spec, &args);
@@ -294,7 +300,7 @@ impl<'b> RequestBatch<'b> {
                 }
             }
             Handler::Session(handler) => {
-                session.client.last_command.store(found.index + 1, Ordering::Relaxed);
+                session.client.last_command.store(self.timing.last_command(), Ordering::Relaxed);
                 if self.forwards(session)
                     && let Some(ran) = self.forward_session(found.spec, &args, session, reply)?
                 {
@@ -312,12 +318,16 @@ impl<'b> RequestBatch<'b> {
             }
         };
         if let Some(appended) = effects.appended.take() {
+            self.dependencies.keys |= !self.node.replication.is_replica();
             session.wrote(appended.generation, self.dependencies.promotions);
             self.dependencies.wrote(appended, self.config.appendfsync);
         }
-        self.timing.end(found, &args, self.last, session, &self.config, self.node);
+        self.timing.end(found, (&args, reply.len()), self.last, session, &self.config, self.node);
+        if is_monitored && monitor::is_shown_late(found) {
+            monitor::feed(self.node, session, found, &args, Caller::Client);
+        }
         if result.is_err() {
-            self.node.stats.command_failed(found.index);
+            self.node.stats.command_failed(found.row(&args));
         }
         result
     }
@@ -348,7 +358,7 @@ impl<'b> RequestBatch<'b> {
         let Some(transaction) = &mut session.transaction else { return Ok(Ran::Done) };
         if found.spec.has(flag::NO_MULTI) {
             transaction.failed = true;
-            self.node.stats.command_rejected(found.index);
+            self.node.stats.command_rejected(found.row(args));
             return Err(CommandError::text("ERR Command not allowed inside a transaction"));
         }
         if transaction.failed {
@@ -421,7 +431,7 @@ impl<'b> RequestBatch<'b> {
             Ok(_) => {}
             // The request is forwarded.
             Err(CommandError::Moved(..)) if self.config.cluster_proxy || session.always_forwards => {}
-            Err(_) => self.node.stats.command_rejected(found.index),
+            Err(_) => self.node.stats.command_rejected(found.row(args)),
         }
         allowed
     }
@@ -446,6 +456,9 @@ impl<'b> RequestBatch<'b> {
         let route = route::route(spec, args, &self.config, &self.node.view, flags)?;
         if matches!(route, Route::All | Route::OneByOne) {
             self.check_covers_cluster(spec, session)?;
+        }
+        if self.node.replication.is_replica() {
+            redirect_to_primary(self.node, spec, session)?;
         }
         self.node.check_state(spec, &self.config)?;
         if self.node.log.is_damaged() {

@@ -1,4 +1,4 @@
-//! Housekeeping: removes expired keys, disconnects idle clients, reads changed certificates, and runs
+//! Housekeeping: removes expired keys, disconnects idle clients, takes samples for INFO, reads changed certificates, and runs
 //! invalidations.
 
 use std::sync::Arc;
@@ -6,13 +6,14 @@ use std::sync::atomic::Ordering;
 
 use shared::limits::{PARTITIONS, TLS_FILES_LOOK_MS};
 use shared::rt::task;
-use shared::rt::time::{self, Duration};
+use shared::rt::time::{self, Duration, Instant};
 
 use super::{invalidation, tracking};
 use crate::command::pending_effects::PendingEffects;
 use crate::commit;
 use crate::config::validated::EvictBy;
 use crate::node::Node;
+use crate::node::stats::Counter;
 
 /// Interval at which a worker removes expired keys, milliseconds. It is that of Redis at its `hz` of 10.
 const EXPIRE_EVERY_MS: u64 = 100;
@@ -65,7 +66,8 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
         node.keyspace.update_size();
-        let sieve = node.config().maxmemory_policy.by == EvictBy::Sieve;
+        let (config, mut busy) = (node.config(), Duration::ZERO);
+        let sieve = config.maxmemory_policy.by == EvictBy::Sieve;
         let had_sieve = std::mem::replace(&mut has_sieve, sieve);
         for index in (worker..PARTITIONS).step_by(node.workers.len()) {
             if sieve != had_sieve && node.keyspace.use_sieve(index, sieve) {
@@ -73,19 +75,32 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
             }
             commit::redirect_blocked(&node, index);
             tracking::invalidate_foreign(&node, index);
-            while commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX) {
+            // During a pause, the data does not change.
+            while node.clients.paused().is_none() {
+                let began = Instant::now();
+                let more =
+                    commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX);
+                let took = began.elapsed();
+                busy += took;
+                node.latency.note("expire-cycle", took, &config);
+                if !more {
+                    break;
+                }
                 // Other tasks of this thread run in between.
                 time::sleep(Duration::ZERO).await;
             }
         }
+        node.stats.count(Counter::ExpiryMicros, busy.as_micros() as u64);
     }
 }
 
-/// Disconnects clients that were idle for `timeout` seconds. Clients that have subscriptions or wait for keys
-/// are not idle.
+/// Disconnects clients that were idle for `timeout` seconds. Subscribers, monitors, replicas and clients that
+/// wait are not idle. Also takes the samples of traffic and memory.
 async fn disconnect_idle(node: Arc<Node>) {
     loop {
         time::sleep(Duration::from_millis(IDLE_EVERY_MS)).await;
+        node.stats.rates.lock().sample(node.clients.traffic());
+        node.stats.sample_memory(commit::eviction::used(&node));
         let timeout_ms = node.config().timeout_s * 1_000;
         if timeout_ms == 0 {
             continue;
@@ -93,7 +108,9 @@ async fn disconnect_idle(node: Arc<Node>) {
         let now_ms = time::now_ms();
         for client in node.clients.all() {
             let idle_ms = now_ms.saturating_sub(client.last_ms.load(Ordering::Relaxed));
-            if idle_ms > timeout_ms && !client.subscribed() && !client.blocked() {
+            let listens =
+                client.monitors.load(Ordering::Relaxed) || client.is_replica.load(Ordering::Relaxed);
+            if idle_ms > timeout_ms && !listens && !client.subscribed() && !client.is_waiting() {
                 tracing::debug!(id = client.id, "closing an idle client");
                 client.outbox.close();
             }

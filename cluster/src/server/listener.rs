@@ -1,10 +1,11 @@
 //! Accepts connections and hands them to the workers in turn.
 
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
 use shared::rt::net::{self, Detached, TcpListener, TcpStream};
 use shared::rt::time::{self, Duration};
+use shared::rt::unix::UnixListener;
 
 use super::{connection, http};
 use crate::config::Config;
@@ -14,11 +15,13 @@ use crate::node::Node;
 /// descriptors left.
 const ACCEPT_PAUSE_MS: u64 = 50;
 
-/// The node cannot listen on a port.
+/// The node cannot listen on a port or path.
 #[derive(Debug, thiserror::Error)]
-#[error("Could not create server TCP listening socket {address}: {source}")]
+#[error("Could not create server {kind} listening socket {address}: {source}")]
 pub struct ListenError {
-    /// `host:port`.
+    /// `TCP` or `Unix`.
+    pub kind: &'static str,
+    /// `host:port`, or the path.
     pub address: String,
     /// The error of the operating system.
     pub source: std::io::Error,
@@ -48,7 +51,9 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
         match bound {
             Ok(listener) => listeners.push(listener),
             Err(error) if optional => tracing::debug!(host, %error, "not listening on an optional address"),
-            Err(source) => return Err(ListenError { address: format!("{host}:{port}"), source }),
+            Err(source) => {
+                return Err(ListenError { kind: "TCP", address: format!("{host}:{port}"), source });
+            }
         }
     }
     Ok((listeners, port))
@@ -61,6 +66,17 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
 /// Those of [`bind`].
 pub fn bind_http(config: &Config) -> Result<Vec<TcpListener>, ListenError> {
     if config.http_port == 0 { Ok(Vec::new()) } else { Ok(bind(config, config.http_port)?.0) }
+}
+
+/// Binds `unixsocket` in the current runtime, if it is set.
+///
+/// # Errors
+///
+/// [`ListenError`] if another process listens there, or the socket cannot be made.
+pub fn bind_unix(config: &Config) -> Result<Option<UnixListener>, ListenError> {
+    let Some(path) = &config.unix_socket else { return Ok(None) };
+    let failed = |source| ListenError { kind: "Unix", address: path.display().to_string(), source };
+    UnixListener::bind(path, config.unix_socket_mode).map(Some).map_err(failed)
 }
 
 fn listen(host: &str, port: u16, backlog: u32) -> std::io::Result<TcpListener> {
@@ -85,6 +101,35 @@ pub fn start(node: &Arc<Node>, listeners: Vec<TcpListener>, transport: Transport
     for listener in listeners {
         let task = accept(Arc::clone(node), listener, transport);
         node.workers.spawn_on(0, task);
+    }
+}
+
+/// Begins to accept connections on the Unix socket, if there is one. `tcp` is a listener of the same node.
+pub fn start_unix(node: &Arc<Node>, listener: Option<UnixListener>, tcp: Option<&TcpListener>) {
+    let Some(listener) = listener else { return };
+    let local = tcp.and_then(|tcp| tcp.local_addr().ok()).filter(|local| !local.ip().is_unspecified());
+    let local = local.unwrap_or((Ipv4Addr::LOCALHOST, node.port).into());
+    node.workers.spawn_on(0, accept_unix(Arc::clone(node), listener, local));
+}
+
+async fn accept_unix(node: Arc<Node>, listener: UnixListener, local: SocketAddr) {
+    let path = node.config().unix_socket.clone().unwrap_or_default().display().to_string();
+    let mut stopping = node.workers.stopping();
+    loop {
+        let accepted = tokio::select! {
+            biased;
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+            accepted = listener.accept() => accepted,
+        };
+        match accepted {
+            Ok(stream) => {
+                node.workers.spawn(connection::unix::serve(Arc::clone(&node), stream, path.clone(), local));
+            }
+            Err(error) => {
+                tracing::warn!(%error, "accepting a connection failed");
+                time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
+            }
+        }
     }
 }
 

@@ -9,7 +9,7 @@
 //! - `barrier`: decides when a reply may leave. `scratch`: buffers that the connections of a worker share.
 //! - `http`: the HTTP port. `invalidation`: removes keys by pattern. `local_client`: their way to the
 //!   commands.
-//! - [`session`]: the state of a connection. [`tracking`]: pushes for its cache.
+//! - [`session`]: the state of a connection. [`tracking`]: pushes for its cache. [`monitor`]: MONITOR.
 //! - [`command`]: commands about connections and the node, and the table of all commands.
 
 mod barrier;
@@ -23,6 +23,7 @@ mod http;
 mod invalidation;
 pub mod listener;
 mod local_client;
+pub mod monitor;
 mod prefetch;
 mod scratch;
 pub mod session;

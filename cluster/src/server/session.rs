@@ -164,6 +164,8 @@ impl Session {
         }
         let queued = self.transaction.as_ref().map_or(-1, |transaction| transaction.queue.len() as i64);
         client.queued.store(queued, Ordering::Relaxed);
+        client.queued_bytes.store(self.transaction.as_ref().map_or(0, |it| it.bytes), Ordering::Relaxed);
+        client.watched.store(self.watch.keys.len(), Ordering::Relaxed);
         client.resp3.store(self.protocol == Protocol::Resp3, Ordering::Relaxed);
         if let Some(subscription) = &self.subscription {
             for (count, scope) in client.listens.iter().zip([Scope::Channel, Scope::Pattern, Scope::Shard]) {

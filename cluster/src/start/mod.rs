@@ -32,11 +32,13 @@ use crate::log::replay::KeyspaceReplay;
 use crate::log::{Log, damage};
 use crate::node::Node;
 use crate::node::clients::Clients;
+use crate::node::command_log::CommandLogs;
 use crate::node::hot_keys::HotKeys;
 use crate::node::invalidations::Invalidations;
+use crate::node::latency::LatencyMonitor;
 use crate::node::migrations::SlotMigrations;
+use crate::node::monitors::Monitors;
 use crate::node::role::{Replication, Role};
-use crate::node::slowlog::SlowLog;
 use crate::node::stats::{Proxy, Stats};
 use crate::node::workers::Workers;
 use crate::peer::Targets;
@@ -111,6 +113,8 @@ impl RunningNode {
         let (listeners, port, encrypted) = {
             let _runtime = workers.enter(0);
             match config.tls.port {
+                // `port 0` means here that there is only the Unix socket.
+                0 if config.port == 0 && config.unix_socket.is_some() => (Vec::new(), 0, Vec::new()),
                 0 => {
                     let (listeners, port) = listener::bind(&config, config.port)?;
                     (listeners, port, Vec::new())
@@ -124,9 +128,9 @@ impl RunningNode {
                 }
             }
         };
-        let http = {
+        let (http, unix) = {
             let _runtime = workers.enter(0);
-            listener::bind_http(&config)?
+            (listener::bind_http(&config)?, listener::bind_unix(&config)?)
         };
         let pubsub = Arc::new(PubSub::new(config.output_limit_pubsub));
         let (view, bus) = if config.cluster_enabled {
@@ -163,15 +167,19 @@ impl RunningNode {
         {
             replication.replacing();
         }
-        write_pid(&config)?;
+        write_pid(&config);
+        let stats = Stats::new(table::row_names().len());
+        stats.track_latency(config.latency_tracking);
         let node = Arc::new(Node {
             settings: RwLock::new((settings, Arc::new(config))),
             keyspace,
             log,
             replication,
             clients: Clients::default(),
-            stats: Stats::new(table::all().len()),
-            slowlog: SlowLog::default(),
+            stats,
+            command_logs: CommandLogs::default(),
+            latency: LatencyMonitor::default(),
+            monitors: Monitors::default(),
             hot_keys: HotKeys::default(),
             invalidations: Invalidations::default(),
             view,
@@ -188,6 +196,7 @@ impl RunningNode {
         if let Some(bus) = &node.bus {
             bus.attach(&node, !node.replication.is_replica());
         }
+        listener::start_unix(&node, unix, listeners.first().or(encrypted.first()));
         listener::start(&node, listeners, Transport::Plain);
         listener::start(&node, encrypted, Transport::Encrypted);
         listener::start(&node, http, Transport::Http);
@@ -294,11 +303,13 @@ fn join(
     Ok((view, bus))
 }
 
-fn write_pid(config: &Config) -> Result<(), NodeError> {
-    if config.pidfile.is_empty() {
-        return Ok(());
-    }
+/// Writes the pid file. A failure is no reason to end, as in redis-server: the stock configuration files name
+/// a folder that only root can write.
+fn write_pid(config: &Config) {
     let path = config.dir.join(&config.pidfile);
-    let pid = format!("{}\n", std::process::id());
-    fs::write(&path, pid).map_err(|source| NodeError::File { path, source })
+    if !config.pidfile.is_empty()
+        && let Err(error) = fs::write(&path, format!("{}\n", std::process::id()))
+    {
+        tracing::warn!(%error, path = %path.display(), "Failed to write PID file");
+    }
 }

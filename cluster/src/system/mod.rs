@@ -22,6 +22,13 @@ pub fn resident_bytes() -> usize {
     pages * rustix::param::page_size()
 }
 
+/// Memory of the machine, bytes, if the system reports it.
+pub fn total_memory_bytes() -> Option<usize> {
+    let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
+    let kibibytes = meminfo.strip_prefix("MemTotal:")?.split_whitespace().next()?;
+    kibibytes.parse::<usize>().ok()?.checked_mul(1_024)
+}
+
 /// Processor time of the process, user and system, seconds; 0 if the system does not report it.
 pub fn cpu_seconds() -> (f64, f64) {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();

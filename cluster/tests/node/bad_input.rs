@@ -199,7 +199,6 @@ fn too_many_words_or_none_are_errors_of_the_command_only() {
          a WAIT 0 -1
          a WAIT x 0
          a WAIT 1 20
-         a READONLY
          a SELECT 0
          a SELECT x
          a FLUSHALL x

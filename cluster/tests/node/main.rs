@@ -11,6 +11,8 @@
 //! - [`transactions`], [`passwords`], [`clients`], [`waiting`], [`scanning`], [`configuration`],
 //!   [`observing`], [`command_table`], [`notifications`]: commands that are not about values. [`settings`]:
 //!   each setting works or is refused.
+//! - [`monitor`], [`latency`], [`info`], [`client_filters`]: what operators see. [`unix_socket`]: clients
+//!   without TCP. [`compatibility`]: writes `docs/COMPATIBILITY.md`.
 //! - [`conditions`]: writes that depend on the present value. [`consistency`]: the setting of that name.
 //! - [`databases`]: numbered databases.
 //! - [`http`]: the HTTP port. [`invalidation`]: removals by pattern. [`hot_keys`]: HOTKEYS.
@@ -26,6 +28,7 @@
 mod bad_input;
 mod broken_disk;
 mod catch_up;
+mod client_filters;
 mod clients;
 mod cluster_bus;
 mod cluster_duplicate_ids;
@@ -33,6 +36,7 @@ mod cluster_failing;
 mod cluster_failover;
 mod cluster_interest;
 mod cluster_joining;
+mod cluster_keys;
 mod cluster_messages;
 mod cluster_migrating;
 mod cluster_moving;
@@ -47,6 +51,7 @@ mod cluster_replies;
 mod cluster_tls;
 mod cluster_troubles;
 mod command_table;
+mod compatibility;
 mod compression;
 mod conditions;
 mod configuration;
@@ -63,9 +68,12 @@ mod from_redis;
 mod full_disk;
 mod hot_keys;
 mod http;
+mod info;
 mod invalidation;
 mod ioredis;
+mod latency;
 mod local;
+mod monitor;
 mod near_cache;
 mod notifications;
 mod observing;
@@ -86,4 +94,5 @@ mod templates;
 mod tls;
 mod tracking;
 mod transactions;
+mod unix_socket;
 mod waiting;

@@ -175,7 +175,7 @@ fn client_list_tells_the_last_command() {
     one.send_bytes(b"GET a\r\nGET b\r\nSTRLEN c\r\n");
     (0..3).for_each(|_| drop(one.read()));
     assert_eq!(command(&mut other).as_deref(), Some("strlen"));
-    assert_eq!(command(&mut one).as_deref(), Some("client"), "also while it runs");
+    assert_eq!(command(&mut one).as_deref(), Some("client|list"), "also while it runs");
 }
 
 #[test]

@@ -25,6 +25,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("appendonly", "tests/node/recovery.rs"),
     ("auto-aof-rewrite-min-size", "tests/node/settings.rs"),
     ("auto-aof-rewrite-percentage", "tests/node/settings.rs"),
+    ("availability-zone", "tests/node/info.rs"),
     ("bind", "tests/node/replication.rs"),
     ("client-output-buffer-limit", "tests/node/clients.rs"),
     ("client-query-buffer-limit", "tests/node/bad_input.rs"),
@@ -46,6 +47,10 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-proxy", "tests/node/cluster_proxy.rs"),
     ("cluster-replica-no-failover", "src/engine/failover/candidate.rs"),
     ("cluster-require-full-coverage", "tests/node/cluster_failing.rs"),
+    ("commandlog-large-reply-max-len", "tests/node/latency.rs"),
+    ("commandlog-large-request-max-len", "tests/node/latency.rs"),
+    ("commandlog-reply-larger-than", "tests/node/latency.rs"),
+    ("commandlog-request-larger-than", "tests/node/latency.rs"),
     ("compression-threshold", "tests/node/compression.rs"),
     ("consistency", "tests/node/consistency.rs"),
     ("daemonize", "tests/node/settings.rs"),
@@ -56,6 +61,9 @@ const SHOWN: &[(&str, &str)] = &[
     ("hotkeys-sample-ratio", "tests/node/hot_keys.rs"),
     ("http-port", "tests/node/http.rs"),
     ("io-threads", "tests/node/settings.rs"),
+    ("latency-monitor-threshold", "tests/node/latency.rs"),
+    ("latency-tracking", "tests/node/latency.rs"),
+    ("latency-tracking-info-percentiles", "tests/node/latency.rs"),
     ("lfu-decay-time", "tests/node/settings.rs"),
     ("lfu-log-factor", "tests/node/settings.rs"),
     ("logfile", "tests/node/settings.rs"),
@@ -96,6 +104,8 @@ const SHOWN: &[(&str, &str)] = &[
     ("tls-port", "tests/node/tls.rs"),
     ("tls-protocols", "tests/node/tls.rs"),
     ("tls-replication", "tests/node/configuration.rs"),
+    ("unixsocket", "tests/node/unix_socket.rs"),
+    ("unixsocketperm", "tests/node/unix_socket.rs"),
 ];
 
 /// The active settings in the redis.conf of Debian 12, without its folder, port and files.
@@ -301,6 +311,20 @@ fn the_configuration_of_debian_starts_a_node_in_the_background_that_keeps_its_da
     fs::write(&file, "daemonize yes\nport 0\nmaxmemory 1mb\ndir /dev/null\n").unwrap();
     let refused = Command::new(binary::ours(binary::NODE)).arg(&file).output().unwrap();
     assert!(!refused.status.success() && !refused.stderr.is_empty(), "{refused:?}");
+}
+
+/// The stock files of Redis 8.8 and Valkey 9.1 have these names too.
+#[test]
+fn newer_configuration_files_start_a_node_also_if_their_pid_file_cannot_be_written() {
+    let options = "--pidfile /proc/nosuch/pid --array-slice-size 4096 --array-sparse-kmax 10 --array-sparse-kmin 5 \
+        --hide-user-data-from-log yes --commandlog-execution-slower-than 7 --commandlog-slow-execution-max-len 128 \
+        --commandlog-reply-larger-than 1048576 --rdb-version-check strict --primaryauth secret";
+    let server = Server::start(&options.split(' ').collect::<Vec<_>>());
+    let mut client = server.connect();
+    assert_eq!(client.say("CONFIG GET slowlog-log-slower-than"), "*[$slowlog-log-slower-than, $7]");
+    assert_eq!(client.say("CONFIG SET appendonly no hz 50"), "+OK", "the first is no change");
+    let log = fs::read_to_string(server.node.log_path()).unwrap();
+    assert!(log.contains("Failed to write PID file") && log.contains("'hz' has no effect here"), "{log}");
 }
 
 #[test]

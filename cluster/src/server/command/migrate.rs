@@ -8,7 +8,7 @@ use shared::rt::time::Duration;
 use tokio::sync::oneshot;
 
 use super::{Command, Handler, SessionContext};
-use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, WRITE};
+use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, SECRET, WRITE};
 use crate::command::{Args, CommandError, Group, KeySpec, Reply};
 use crate::peer::Target;
 use crate::server::blocked::BlockedOn;
@@ -25,7 +25,7 @@ pub const COMMANDS: &[Command] = &[Command {
     spec: Group::Generic.spec(
         "migrate",
         -6,
-        WRITE | MOVABLE_KEYS | NO_MULTI | ASKING,
+        WRITE | MOVABLE_KEYS | NO_MULTI | ASKING | SECRET,
         KeySpec::Found { find: keys, shown: 3 },
         "2.6.0",
         "Moves keys to another node.",

@@ -44,7 +44,7 @@ pub struct Command {
     pub handler: Handler,
 }
 
-/// A command with its index in the table, under which its statistics are stored.
+/// A command with its index in the table.
 #[derive(Clone, Copy)]
 pub struct Found {
     /// The row of the command.
@@ -53,6 +53,18 @@ pub struct Found {
     pub handler: Handler,
     /// Index among all commands.
     pub index: usize,
+    /// The row of its first subcommand, if it has any. The others follow it.
+    first_member: Option<u16>,
+}
+
+impl Found {
+    /// Returns the row under which a request is counted: that of its subcommand, or else [`Found::index`].
+    #[inline]
+    pub fn row(&self, args: &Args<'_>) -> usize {
+        let member =
+            self.first_member.and_then(|first| table::member_row(first.into(), self.spec.name, args));
+        member.unwrap_or(self.index)
+    }
 }
 
 impl Group {

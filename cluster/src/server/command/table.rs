@@ -2,9 +2,9 @@
 
 use std::sync::LazyLock;
 
-use super::{Command, Found, Handler};
-use crate::command::CommandSpec;
+use super::{Command, Found, Handler, facts};
 use crate::command::table::{self, Table};
+use crate::command::{Args, CommandSpec};
 
 /// The groups of commands that [`crate::command::table`] does not have. A new group is one more line here.
 static GROUPS: &[&[Command]] = &[
@@ -19,11 +19,41 @@ static GROUPS: &[&[Command]] = &[
 ];
 
 static TABLE: LazyLock<Table<Found>> = LazyLock::new(|| {
-    let on_keys = table::all().map(|command| (&command.spec, Handler::Keys(command.handler)));
-    let others = GROUPS.iter().copied().flatten().map(|command| (&command.spec, command.handler));
-    let all = on_keys.chain(others).enumerate();
-    Table::new(all.map(|(index, (spec, handler))| (spec.name, Found { spec, handler, index })))
+    Table::new(commands().enumerate().map(|(index, (spec, handler))| {
+        let first = facts::members(spec.name).next();
+        let row = first.and_then(|first| ROW_NAMES.iter().position(|name| *name == first.name));
+        let first_member = row.and_then(|row| u16::try_from(row).ok());
+        (spec.name, Found { spec, handler, index, first_member })
+    }))
 });
+
+/// The rows of statistics: all commands by their index, then their subcommands (`config|get`).
+static ROW_NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let names = || commands().map(|(spec, _)| spec.name);
+    names().chain(names().flat_map(facts::members).map(|member| member.name)).collect()
+});
+
+fn commands() -> impl Iterator<Item = (&'static CommandSpec, Handler)> {
+    let on_keys = table::all().map(|command| (&command.spec, Handler::Keys(command.handler)));
+    on_keys.chain(GROUPS.iter().copied().flatten().map(|command| (&command.spec, command.handler)))
+}
+
+/// Returns the names of all commands and subcommands, in the order of [`Found::row`].
+pub fn row_names() -> impl ExactSizeIterator<Item = &'static str> {
+    ROW_NAMES.iter().copied()
+}
+
+/// Returns the name of the command or subcommand in a row.
+pub fn row_name(row: usize) -> &'static str {
+    ROW_NAMES.get(row).copied().unwrap_or_default()
+}
+
+/// Returns the row of the subcommand that a request names. Those of `container` begin at `first`.
+pub(super) fn member_row(first: usize, container: &str, args: &Args<'_>) -> Option<usize> {
+    let mut members =
+        ROW_NAMES[first..].iter().map_while(|name| name.strip_prefix(container)?.strip_prefix('|'));
+    members.position(|member| args.is(1, member)).map(|at| first + at)
+}
 
 /// Returns the command with this name, in upper or lower case.
 #[inline]

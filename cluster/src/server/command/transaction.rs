@@ -13,7 +13,9 @@ use crate::commit::route::{self, Route};
 use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::database::Database;
+use crate::server::monitor::{self, Caller};
 use crate::server::session::{Transaction, Watch};
+use crate::server::timing;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -135,6 +137,10 @@ fn run(
         reply.array(transaction.queue.len());
         let mut since = Instant::now();
         for (found, request) in &transaction.queue {
+            let is_shown_late = monitor::is_shown_late(*found);
+            if !is_shown_late {
+                monitor::feed(context.node, context.session, *found, &request.args(), Caller::Client);
+            }
             let mut one = reply.nested(context.session.protocol);
             let result = match found.handler {
                 Handler::Keys(handler) => {
@@ -157,12 +163,14 @@ fn run(
                 one.cut();
                 one.error(&error);
                 context.node.stats.failed(&error);
-                context.node.stats.command_failed(found.index);
+                context.node.stats.command_failed(found.row(&request.args()));
+            }
+            if is_shown_late {
+                monitor::feed(context.node, context.session, *found, &request.args(), Caller::Client);
             }
             let now = Instant::now();
-            context.node.stats.called(found.index, 1, now - since);
-            let client = &context.session.client;
-            context.node.slowlog.note(found.spec, &request.args(), now - since, client, context.config);
+            let (client, command) = (&context.session.client, (*found, &request.args()));
+            timing::count_inner(context.node, context.config, client, command, now - since, one.len());
             since = now;
         }
     })

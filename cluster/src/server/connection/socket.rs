@@ -1,16 +1,19 @@
-//! The two kinds of ends that a connection can have.
+//! The kinds of ends that a connection can have.
 
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use shared::rt::net::TcpStream;
+use shared::rt::unix::UnixStream;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
 /// The node's end of a connection.
 pub(super) enum Socket {
     /// A client on the network.
     Tcp(TcpStream),
+    /// A client on the Unix socket.
+    Unix(UnixStream),
     /// A client inside this process.
     Local(DuplexStream),
 }
@@ -20,7 +23,7 @@ impl Socket {
     pub(super) fn tcp(&mut self) -> Option<&mut TcpStream> {
         match self {
             Socket::Tcp(stream) => Some(stream),
-            Socket::Local(_) => None,
+            Socket::Unix(_) | Socket::Local(_) => None,
         }
     }
 
@@ -29,6 +32,7 @@ impl Socket {
     pub(super) fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self {
             Socket::Tcp(stream) => Pin::new(stream).poll_write(cx, bytes),
+            Socket::Unix(stream) => Pin::new(stream).poll_write(cx, bytes),
             Socket::Local(stream) => Pin::new(stream).poll_write(cx, bytes),
         }
     }
@@ -43,6 +47,7 @@ impl AsyncRead for Socket {
     ) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Socket::Tcp(stream) => Pin::new(stream).poll_read(cx, buffer),
+            Socket::Unix(stream) => Pin::new(stream).poll_read(cx, buffer),
             Socket::Local(stream) => Pin::new(stream).poll_read(cx, buffer),
         }
     }

@@ -3,6 +3,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Poll, ready};
 
 use persistence::Appended;
@@ -66,18 +67,27 @@ impl Connection {
         self.wait_for_barriers(barriers).await?;
         let barrier = poll_fn(|cx| self.poll_sent(cx)).await?;
         self.wait_for_barriers(barrier).await?;
+        let Some(blocked_on) = blocked_on else { return Ok(()) };
+        let waits =
+            matches!(blocked_on, BlockedOn::Reply(_) | BlockedOn::ClientPause(_) | BlockedOn::Dedicated(_));
+        self.session.client.waits.store(waits, Ordering::Relaxed);
+        let ended = self.wait_for_event(blocked_on).await;
+        self.session.client.waits.store(false, Ordering::Relaxed);
+        ended
+    }
+
+    async fn wait_for_event(&mut self, blocked_on: BlockedOn) -> Result<(), CloseReason> {
         match blocked_on {
-            None => Ok(()),
-            Some(BlockedOn::Keys(wait)) => self.wait_for_keys(wait).await,
-            Some(BlockedOn::Reply(reply)) => {
+            BlockedOn::Keys(wait) => self.wait_for_keys(wait).await,
+            BlockedOn::Reply(reply) => {
                 let reply = self.until(reply).await?;
                 self.reply(&reply);
                 Ok(())
             }
-            Some(BlockedOn::Dedicated(request)) => self.run_dedicated(*request).await,
-            Some(BlockedOn::ReplicaLink(replica)) => self.feed(*replica).await,
-            Some(BlockedOn::SlotImport(offer)) => self.import(*offer).await,
-            Some(BlockedOn::SlotTransfer(slot, until)) => {
+            BlockedOn::Dedicated(request) => self.run_dedicated(*request).await,
+            BlockedOn::ReplicaLink(replica) => self.feed(*replica).await,
+            BlockedOn::SlotImport(offer) => self.import(*offer).await,
+            BlockedOn::SlotTransfer(slot, until) => {
                 let node = Arc::clone(&self.node);
                 let mut changes = node.view.changes();
                 let settled = async {
@@ -86,7 +96,7 @@ impl Connection {
                 };
                 self.until(async { time::timeout_at(until, settled).await.ok() }).await.map(drop)
             }
-            Some(BlockedOn::ClientPause(until)) => {
+            BlockedOn::ClientPause(until) => {
                 let mut pauses = self.node.clients.pauses();
                 let over = async {
                     let ended = pauses.wait_for(Option::is_none);
@@ -132,6 +142,7 @@ impl Connection {
     /// Gives the connection to replication until it ends.
     async fn feed(&mut self, replica: ReplicaState) -> Result<(), CloseReason> {
         poll_fn(|cx| self.poll_flush(cx)).await?;
+        self.session.client.is_replica.store(true, Ordering::Relaxed);
         let peer = self.session.client.peer;
         let feeding = feed::serve(&self.node, self.stream.tcp().ok_or(CloseReason::Gone)?, peer, replica);
         if let Some(Err(error)) = unless_killed(&self.session.client, feeding).await {

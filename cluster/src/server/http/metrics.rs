@@ -88,8 +88,8 @@ fn requests(node: &Node, out: &mut Output<'_>) -> fmt::Result {
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
     out.gauge("clients_max", "The setting maxclients.", node.config().maxclients as u64)?;
     out.counter("refused_connections", "Connections refused by a limit or by protected mode.", refused)?;
-    let calls = table::all().zip(stats.by_command()).filter(|(_, command)| command.calls > 0);
-    let calls = calls.map(|(spec, command)| (spec.name.to_owned(), ConstCounter::new(command.calls)));
+    let calls = table::row_names().zip(stats.by_command()).filter(|(_, command)| command.calls > 0);
+    let calls = calls.map(|(name, command)| (name.to_owned(), ConstCounter::new(command.calls)));
     out.family("commands", "Commands that ran or were forwarded.", "command", calls)?;
     let errors = stats.errors().into_iter().map(|(code, count)| (code, ConstCounter::new(count)));
     out.family("errors", "Error replies, such as OOM and NOAUTH.", "code", errors)?;

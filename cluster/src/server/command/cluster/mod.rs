@@ -3,10 +3,12 @@
 //! - [`show`]: INFO, NODES, SLOTS, SHARDS, LINKS and similar subcommands.
 //! - [`endpoint`]: addresses of nodes in replies to clients.
 //! - [`slots`]: owners of slots, and the keys in them.
+//! - [`keys`]: CLUSTERSCAN, SLOT-STATS, FLUSHSLOT.
 //! - [`migrations`]: atomic slot migration.
 //! - [`peers`]: members of the cluster; epochs; RESET.
 
 pub mod endpoint;
+mod keys;
 pub mod migrations;
 mod peers;
 mod show;
@@ -17,21 +19,34 @@ use std::sync::Arc;
 use super::subcommand::{self, Subcommand};
 use super::{Command, Handler, SessionContext, SessionHandler};
 use crate::bus::Bus;
-use crate::command::flag::{LOCKS, STALE};
+use crate::command::flag::{LOCKS, NO_MULTI, READ, STALE};
 use crate::command::{Args, CommandError, Group, KeySpec, Reply};
 
 /// The commands of this module.
-pub const COMMANDS: &[Command] = &[Command {
-    spec: Group::Cluster.spec(
-        "cluster",
-        -2,
-        STALE | LOCKS,
-        KeySpec::None,
-        "3.0.0",
-        "Commands on the cluster.",
-    ),
-    handler: Handler::Session(cluster),
-}];
+pub const COMMANDS: &[Command] = &[
+    Command {
+        spec: Group::Cluster.spec(
+            "cluster",
+            -2,
+            STALE | LOCKS,
+            KeySpec::None,
+            "3.0.0",
+            "Commands on the cluster.",
+        ),
+        handler: Handler::Session(cluster),
+    },
+    Command {
+        spec: Group::Cluster.spec(
+            "clusterscan",
+            -2,
+            READ | NO_MULTI,
+            keys::CURSOR,
+            "9.1.0",
+            "Walks over the keys of the whole cluster, some at a time.",
+        ),
+        handler: Handler::Session(keys::clusterscan),
+    },
+];
 
 const fn member(
     name: &'static str,
@@ -97,6 +112,12 @@ const MEMBERS: &[Subcommand] = &[
         -2,
         peers::failover,
         &["FAILOVER [FORCE|TAKEOVER]", "    Promote current replica node to being a master."],
+    ),
+    member(
+        "flushslot",
+        -3,
+        keys::flush,
+        &["FLUSHSLOT <slot> [ASYNC|SYNC]", "    Remove all keys of a slot."],
     ),
     member("flushslots", 2, slots::flush, &["FLUSHSLOTS", "    Delete current node own slots information."]),
     member("forget", 3, peers::forget, &["FORGET <node-id>", "    Remove a node from the cluster."]),
@@ -186,6 +207,15 @@ const MEMBERS: &[Subcommand] = &[
         2,
         show::shards,
         &["SHARDS", "    Return information about slot range mappings and the nodes associated with them."],
+    ),
+    member(
+        "slot-stats",
+        -4,
+        keys::stats,
+        &[
+            "SLOT-STATS (SLOTSRANGE <first> <last>|ORDERBY KEY-COUNT [LIMIT <count>] [ASC|DESC])",
+            "    Count the keys in the slots of this shard.",
+        ],
     ),
     member(
         "slots",

@@ -61,6 +61,10 @@ pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 /// Never fails.
 pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let session = &mut *context.session;
+    if context.node.monitors.remove(&session.client) {
+        // No line of MONITOR may follow the reply.
+        session.client.outbox.take().iter().for_each(|line| reply.encoded(line));
+    }
     session.transaction = None;
     session.watch.end(&context.node.keyspace);
     session.subscription = None;
@@ -73,7 +77,10 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     session.select(Database::FIRST);
     session.asked_consistency = None;
     session.consistency = context.config.consistency;
-    session.client.no_evict.store(false, Ordering::Relaxed);
+    let client = &session.client;
+    for state in [&client.no_evict, &client.no_touch, &client.readonly] {
+        state.store(false, Ordering::Relaxed);
+    }
     session.client.listens.iter().for_each(|count| count.store(0, Ordering::Relaxed));
     session.client.name.lock().clear();
     reply.simple("RESET");
@@ -97,37 +104,23 @@ pub fn select(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// The node is not in cluster mode.
 pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    cluster_only(context)?.asking = true;
-    reply.ok();
-    Ok(())
-}
-
-/// `READONLY`
-///
-/// # Errors
-///
-/// The node is not in cluster mode.
-pub fn readonly(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    cluster_only(context)?.readonly = true;
-    reply.ok();
-    Ok(())
-}
-
-/// `READWRITE`
-///
-/// # Errors
-///
-/// The node is not in cluster mode.
-pub fn readwrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    cluster_only(context)?.readonly = false;
-    reply.ok();
-    Ok(())
-}
-
-/// Returns the flags that ASKING, READONLY and READWRITE change. They exist only in cluster mode.
-fn cluster_only<'c>(context: &'c mut SessionContext<'_>) -> Result<&'c mut ClientFlags> {
     if !context.config.cluster_enabled {
         return Err(CommandError::text("ERR This instance has cluster support disabled"));
     }
-    Ok(&mut context.session.flags)
+    context.session.flags.asking = true;
+    reply.ok();
+    Ok(())
+}
+
+/// `READONLY`, `READWRITE`. Outside a cluster they matter after CLIENT CAPA REDIRECT, as in Valkey.
+///
+/// # Errors
+///
+/// Never fails.
+pub fn readonly(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let session = &mut *context.session;
+    session.flags.readonly = args.is(0, "readonly");
+    session.client.readonly.store(session.flags.readonly, Ordering::Relaxed);
+    reply.ok();
+    Ok(())
 }

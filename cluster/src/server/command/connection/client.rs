@@ -5,11 +5,13 @@ use std::sync::atomic::Ordering;
 use shared::rt::time::{Duration, Instant};
 
 use super::{list, proxy};
-use crate::command::{Args, CommandError, Reply};
+use crate::command::{Args, CommandError, CommandSpec, Reply, flag};
 use crate::config::Consistency;
+use crate::node::Node;
+use crate::node::role::Role;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-use crate::server::session::Replies;
+use crate::server::session::{Replies, Session};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -23,8 +25,9 @@ const PAUSE_MS_MAX: i64 = 24 * 3_600 * 1_000;
 const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "id", arity: 2, handler: id, help: &["ID", "    Return the ID of the current connection."] },
     Subcommand { name: "info", arity: 2, handler: list::info, help: &["INFO", "    Return information about the current client connection."] },
-    Subcommand { name: "list", arity: -2, handler: list::list, help: &["LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id>...]", "    Return information about client connections."] },
-    Subcommand { name: "kill", arity: -3, handler: list::kill, help: &["KILL <ip:port> | <option> ...", "    Kill connections: ID, ADDR, LADDR, TYPE, USER, SKIPME."] },
+    Subcommand { name: "list", arity: -2, handler: list::list, help: &["LIST [<filter> <value> ...]", "    Return information about client connections. The filters are those of KILL."] },
+    Subcommand { name: "kill", arity: -3, handler: list::kill, help: &["KILL <ip:port> | <filter> <value> ...", "    Close connections. Filters: MAXAGE, IDLE, SKIPME, and these, also with NOT- before them:", "    ID, TYPE, ADDR, LADDR, IP, USER, NAME, FLAGS, LIB-NAME, LIB-VER, DB, CAPA."] },
+    Subcommand { name: "capa", arity: -3, handler: capa, help: &["CAPA <capability> ...", "    Say what the client understands. After REDIRECT, a replica outside a cluster names its primary."] },
     Subcommand { name: "setname", arity: 3, handler: setname, help: &["SETNAME <name>", "    Assign the name <name> to the current connection."] },
     Subcommand { name: "getname", arity: 2, handler: getname, help: &["GETNAME", "    Return the name of the current connection."] },
     Subcommand { name: "setinfo", arity: 4, handler: setinfo, help: &["SETINFO <option> <value>", "    Set client meta attr: LIB-NAME, LIB-VER."] },
@@ -98,6 +101,32 @@ fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
+/// Unknown capabilities are ignored, as in Valkey, so that newer clients can name them.
+fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if (2..args.len()).any(|index| args.is(index, "redirect")) {
+        context.session.client.follows_redirects.store(true, Ordering::Relaxed);
+    }
+    reply.ok();
+    Ok(())
+}
+
+/// Checks a command on a replica, for CLIENT CAPA REDIRECT.
+///
+/// # Errors
+///
+/// `REDIRECT` with the address of the primary, if the client understands it and the node is in no cluster. It
+/// answers writes, and reads unless the client has sent READONLY.
+pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -> Result {
+    if session.client.follows_redirects.load(Ordering::Relaxed)
+        && node.bus.is_none()
+        && (spec.has(flag::WRITE) || spec.has(flag::READ) && !session.flags.readonly)
+        && let Role::Replica { source, .. } = node.replication.role()
+    {
+        return Err(CommandError::owned(format!("REDIRECT {}:{}", source.host, source.port)));
+    }
+    Ok(())
+}
+
 fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let replies = match () {
         () if args.is(2, "on") => Replies::On,
@@ -137,6 +166,7 @@ fn no_evict(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 
 fn no_touch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.session.no_touch = on_or_off(&args)?;
+    context.session.client.no_touch.store(context.session.no_touch, Ordering::Relaxed);
     reply.ok();
     Ok(())
 }

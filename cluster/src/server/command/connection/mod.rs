@@ -3,11 +3,12 @@
 //! # Layout
 //!
 //! - [`basic`]: PING, ECHO, SELECT, RESET; [`auth`]: AUTH, HELLO.
-//! - [`client`]: CLIENT; [`list`]: CLIENT LIST and KILL; [`proxy`]: CLIENT PROXY.
+//! - [`client`]: CLIENT; [`list`]: CLIENT LIST and KILL; `filter`: their filters; [`proxy`]: CLIENT PROXY.
 
 pub mod auth;
 pub mod basic;
 pub mod client;
+mod filter;
 pub mod list;
 pub mod proxy;
 
@@ -27,7 +28,7 @@ pub const COMMANDS: &[Command] = &[
     CONNECTION.session_row("select", 2, FAST, "1.0.0", "Chooses the database of the connection.", basic::select),
     Group::Cluster.session_row("asking", 1, FAST, "3.0.0", "Has the next command run in a slot that is coming.", basic::asking),
     Group::Cluster.session_row("readonly", 1, FAST, "3.0.0", "Has a replica answer reads of the connection.", basic::readonly),
-    Group::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Has a replica send the connection to its primary again.", basic::readwrite),
+    Group::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Has a replica send the connection to its primary again.", basic::readonly),
     CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "1.0.0", "Says the password.", auth::auth),
     CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "6.0.0", "Says which protocol the client speaks, and the password.", auth::hello),
     CONNECTION.session_row("client", -2, 0, "2.4.0", "Commands on connections of clients.", client::client),

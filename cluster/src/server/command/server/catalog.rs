@@ -270,6 +270,10 @@ fn keys_of(request: &Args<'_>) -> Result<Vec<usize>> {
     }
     let mut keys = Vec::new();
     found.spec.keys.each(request, &mut |index| keys.push(index));
+    if keys.is_empty() && facts::of(found.spec.name).is_some_and(|it| it.flags.contains(&"no_mandatory_keys"))
+    {
+        return Ok(keys);
+    }
     if keys.is_empty() || !found.spec.keys.has_all(request) {
         return Err(CommandError::text("ERR Invalid arguments specified for command"));
     }

@@ -64,7 +64,7 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn resetstat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.node.stats.reset(&context.node.keyspace);
+    context.node.stats.reset(&context.node.keyspace, &context.node.clients);
     reply.ok();
     Ok(())
 }

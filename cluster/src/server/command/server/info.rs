@@ -1,12 +1,16 @@
-//! INFO.
+//! INFO. Every field is measured. Fields about things that this node does not do, such as forks, are left out.
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
 
+use shared::rt::time::Instant;
+
 use super::replication;
-use crate::command::{Args, CommandError, CommandSpec, Reply};
+use crate::command::{Args, CommandError, Reply};
+use crate::commit::eviction;
 use crate::node::Node;
-use crate::node::stats::CommandCalls;
+use crate::node::clients::Client;
+use crate::node::stats::{CommandCalls, Counter};
 use crate::pubsub::Scope;
 use crate::server::command::SessionContext;
 use crate::server::command::connection::auth::REDIS_VERSION;
@@ -26,6 +30,7 @@ const SECTIONS: &[Section] = &[
     ("cpu", "CPU", cpu, false),
     ("commandstats", "Commandstats", commandstats, true),
     ("errorstats", "Errorstats", errorstats, false),
+    ("latencystats", "Latencystats", latencystats, true),
     ("cluster", "Cluster", cluster, false),
     ("keyspace", "Keyspace", keyspace, false),
 ];
@@ -75,29 +80,53 @@ fn server(node: &Node) -> Vec<(String, String)> {
         "os" => system::name(),
         "arch_bits" => usize::BITS,
         "process_id" => std::process::id(),
+        "process_supervised" => if config.tells_manager && std::env::var_os("NOTIFY_SOCKET").is_some() { "systemd" } else { "no" },
+        "run_id" => format!("{:016x}{:016x}{:08x}", node.proxy.run, node.started_ms, std::process::id()),
         "tcp_port" => if node.port == 0 { config.tls.port } else { node.port },
         "server_time_usec" => shared::rt::time::now_us(),
         "uptime_in_seconds" => uptime_s,
         "uptime_in_days" => uptime_s / 86_400,
         "io_threads_active" => node.workers.len(),
+        "executable" => std::env::current_exe().unwrap_or_default().display(),
+        "availability_zone" => node.settings().get("availability-zone").unwrap_or_default(),
         "config_file" => node.settings().file.map(|file| file.display().to_string()).unwrap_or_default(),
     }
 }
 
 fn clients(node: &Node) -> Vec<(String, String)> {
     let all = node.clients.all();
+    let each = |figure: fn(&Client) -> usize| all.iter().map(move |client| figure(client));
+    let watched = || each(|client| client.watched.load(Ordering::Relaxed));
+    let links = node.bus.as_ref().map_or(0, |bus| {
+        let gossip = bus.links.all().iter().filter(|link| link.is_open()).count();
+        gossip + bus.messages.open_count() + bus.messages.incoming.len()
+    });
+    let (now, pause) = (Instant::now(), node.clients.paused());
+    let pause = pause.filter(|pause| pause.until > now);
     lines! {
-        "connected_clients" => all.len(),
-        "cluster_connections" => 0,
+        "connected_clients" => all.iter().filter(|client| !client.is_replica.load(Ordering::Relaxed)).count(),
+        "cluster_connections" => links,
         "maxclients" => node.config().maxclients,
-        "blocked_clients" => all.iter().filter(|client| client.blocked()).count(),
+        "client_recent_max_input_buffer" => each(|client| client.input_bytes.load(Ordering::Relaxed)).max().unwrap_or(0),
+        "client_recent_max_output_buffer" => each(Client::output_bytes).max().unwrap_or(0),
+        "blocked_clients" => all.iter().filter(|client| client.is_waiting()).count(),
         "tracking_clients" => all.iter().filter(|client| client.tracks.load(Ordering::Relaxed)).count(),
         "pubsub_clients" => all.iter().filter(|client| client.subscribed()).count(),
+        "watching_clients" => watched().filter(|keys| *keys > 0).count(),
+        "total_watched_keys" => watched().sum::<usize>(),
+        "paused_actions" => pause.map_or("none", |pause| if pause.all { "all" } else { "write" }),
+        "paused_timeout_milliseconds" => pause.map_or(0, |pause| (pause.until - now).as_millis()),
     }
 }
 
 fn memory(node: &Node) -> Vec<(String, String)> {
-    let used: usize = node.keyspace.stats().map(|stats| stats.memory()).sum();
+    let dataset: usize = node.keyspace.stats().map(|stats| stats.memory()).sum();
+    let clients: usize = node.clients.all().iter().map(|client| client.memory()).sum();
+    let log = node.log.store().map_or(0, |store| store.status().pending_bytes as usize);
+    // `maxmemory` counts the keys with their places in the tables, and no buffers.
+    let used = eviction::used(node) as usize + clients + log;
+    let peak = node.stats.sample_memory(used as u64) as usize;
+    let percent = |part: usize, whole: usize| format!("{:.2}%", 100.0 * part as f64 / whole.max(1) as f64);
     let rss = system::resident_bytes();
     let config = node.config();
     // The program, its threads and buffers need many times more than the data of a small node. This is not
@@ -106,19 +135,31 @@ fn memory(node: &Node) -> Vec<(String, String)> {
     let beyond = rss.saturating_sub(used);
     let fragmented = rss < used || beyond as u64 > config.fragmentation_ignored_bytes;
     let ratio = if fragmented { rss as f64 / used.max(1) as f64 } else { 1.0 };
-    lines! {
+    let mut lines = lines! {
         "used_memory" => used,
         "used_memory_human" => human(used),
         "used_memory_rss" => rss,
         "used_memory_rss_human" => human(rss),
-        "used_memory_dataset" => used,
+        "used_memory_peak" => peak,
+        "used_memory_peak_human" => human(peak),
+        "used_memory_peak_perc" => percent(used, peak),
+        "used_memory_overhead" => used.saturating_sub(dataset),
+        "used_memory_dataset" => dataset,
+        "used_memory_dataset_perc" => percent(dataset, used),
         "maxmemory" => config.maxmemory,
         "maxmemory_human" => human(config.maxmemory as usize),
         "maxmemory_policy" => node.settings().get("maxmemory-policy").unwrap_or_default(),
         "mem_fragmentation_ratio" => format!("{ratio:.2}"),
         "mem_fragmentation_bytes" => beyond,
+        "mem_not_counted_for_evict" => clients + log,
+        "mem_clients_normal" => clients,
+        "mem_aof_buffer" => log,
         "mem_allocator" => if cfg!(feature = "jemalloc") { "jemalloc-5.3.1" } else { "libc" },
+    };
+    if let Some(total) = system::total_memory_bytes() {
+        lines.extend(lines! { "total_system_memory" => total, "total_system_memory_human" => human(total) });
     }
+    lines
 }
 
 /// Formats a number of bytes with a unit.
@@ -137,23 +178,24 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
     let sum = |of: fn(&persistence::RangeStatus) -> u64| {
         status.as_ref().map_or(0, |status| status.ranges.iter().map(of).sum::<u64>())
     };
-    let mut lines = lines! { "loading" => 0, "async_loading" => 0 };
+    let mut lines = lines! { "loading" => u8::from(node.replication.is_partial()) };
     if status.is_some() {
         // Without a log there are no saves to report.
         lines.extend(lines! {
-            "rdb_changes_since_last_save" => 0,
-            "rdb_bgsave_in_progress" => 0,
+            "rdb_bgsave_in_progress" => u8::from(node.log.rewriting()),
             "rdb_last_save_time" => node.log.saved_s(),
-            "rdb_last_bgsave_status" => "ok",
+            "rdb_last_bgsave_status" => ok(!poisoned && !node.log.rewrite_failed()),
         });
     }
     lines.extend(lines! {
         "aof_enabled" => u8::from(status.is_some()),
         "aof_rewrite_in_progress" => u8::from(node.log.rewriting()),
         "aof_last_bgrewrite_status" => ok(!poisoned && !node.log.rewrite_failed()),
+        "aof_rewrites" => node.log.rewrites(),
         "aof_last_write_status" => ok(!poisoned),
         "aof_base_size" => sum(|range| range.base_bytes),
         "aof_current_size" => sum(|range| range.base_bytes + range.log_bytes),
+        "aof_buffer_length" => status.as_ref().map_or(0, |status| status.pending_bytes),
         "aof_pending_bytes" => status.as_ref().map_or(0, |status| status.pending_bytes),
     });
     if node.log.is_damaged() {
@@ -166,12 +208,31 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
 }
 
 fn stats(node: &Node) -> Vec<(String, String)> {
-    let [connections, rejected, commands, unblocked, evicted] = node.stats.totals();
+    let [connections, rejected, unblocked, evicted] = node.stats.totals();
+    let (traffic, rates) = (node.stats.traffic(&node.clients), node.stats.rates.lock().per_second);
+    let counted = |counter| node.stats.counted(counter);
+    let (from_primary, to_replicas) =
+        (counted(Counter::ReplicationInputBytes), counted(Counter::ReplicationOutputBytes));
     let lookups = node.stats.lookups(&node.keyspace);
     lines! {
         "total_connections_received" => connections,
-        "total_commands_processed" => commands,
+        "total_commands_processed" => traffic.commands,
+        "instantaneous_ops_per_sec" => rates.commands,
+        "total_net_input_bytes" => traffic.input_bytes + from_primary,
+        "total_net_output_bytes" => traffic.output_bytes + to_replicas,
+        "total_net_repl_input_bytes" => from_primary,
+        "total_net_repl_output_bytes" => to_replicas,
+        "instantaneous_input_kbps" => format!("{:.2}", rates.input_bytes as f64 / 1_024.0),
+        "instantaneous_output_kbps" => format!("{:.2}", rates.output_bytes as f64 / 1_024.0),
+        "total_reads_processed" => traffic.reads,
+        "total_writes_processed" => traffic.writes,
         "rejected_connections" => rejected,
+        "client_query_buffer_limit_disconnections" => counted(Counter::QueryLimitDisconnections),
+        "client_output_buffer_limit_disconnections" => counted(Counter::OutputLimitDisconnections),
+        "sync_full" => counted(Counter::FullSyncs),
+        "sync_partial_ok" => counted(Counter::PartialSyncs),
+        "migrate_cached_sockets" => node.targets.kept(),
+        "expire_cycle_cpu_milliseconds" => counted(Counter::ExpiryMicros) / 1_000,
         "expired_keys" => lookups.expired,
         "evicted_keys" => evicted,
         "keyspace_hits" => lookups.hits,
@@ -194,16 +255,30 @@ fn cpu(_: &Node) -> Vec<(String, String)> {
 }
 
 fn commandstats(node: &Node) -> Vec<(String, String)> {
-    let line = |(spec, command): (&CommandSpec, CommandCalls)| {
-        let CommandCalls { calls, took_us, rejected, failed } = command;
+    let line = |(name, command): (&str, CommandCalls)| {
+        let CommandCalls { calls, took_us, rejected, failed, .. } = command;
         let per_call = took_us as f64 / calls.max(1) as f64;
         let text = format!(
             "calls={calls},usec={took_us},usec_per_call={per_call:.2},rejected_calls={rejected},failed_calls={failed}"
         );
-        (format!("cmdstat_{}", spec.name), text)
+        (format!("cmdstat_{name}"), text)
     };
-    let all = table::all().zip(node.stats.by_command());
+    let all = table::row_names().zip(node.stats.by_command());
     all.filter(|(_, command)| command.calls > 0 || command.rejected > 0).map(line).collect()
+}
+
+fn latencystats(node: &Node) -> Vec<(String, String)> {
+    let config = node.config();
+    let line = |(name, command): (&str, CommandCalls)| {
+        let part = |percent: &f64| {
+            format!("p{percent}={:.3}", command.durations.percentile_ns(*percent) as f64 / 1_000.0)
+        };
+        let parts: Vec<_> = config.latency_percentiles.iter().map(part).collect();
+        (format!("latency_percentiles_usec_{name}"), parts.join(","))
+    };
+    let is_shown = config.latency_tracking && !config.latency_percentiles.is_empty();
+    let all = table::row_names().zip(node.stats.by_command());
+    all.filter(|(_, command)| is_shown && command.durations.total() > 0).map(line).collect()
 }
 
 fn errorstats(node: &Node) -> Vec<(String, String)> {

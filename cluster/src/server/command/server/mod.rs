@@ -3,18 +3,20 @@
 //! # Layout
 //!
 //! - [`config`]: CONFIG; [`catalog`]: COMMAND; [`acl`]: ACL; [`info`]: INFO.
-//! - [`observe`]: TIME, SLOWLOG, LATENCY, DEBUG.
+//! - [`observe`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]: LATENCY.
 //! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS.
 //! - [`disk`]: SAVE and similar commands, SHUTDOWN; [`memory`]: MEMORY.
 //! - [`replication`]: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC.
 
 pub mod acl;
 pub mod catalog;
+pub mod command_log;
 pub mod config;
 pub mod disk;
 pub mod hot_keys;
 pub mod info;
 pub mod invalidate;
+pub mod latency;
 pub mod memory;
 pub mod observe;
 pub mod replication;
@@ -23,6 +25,7 @@ use super::cluster::migrations::slotsync;
 use super::{Command, Handler};
 use crate::command::flag::{ADMIN, BLOCKING, FAST, LOCKS, NO_MULTI, READ, SECRET, WALKS};
 use crate::command::{Args, Group, KeySpec};
+use crate::server::monitor;
 
 /// The key of MEMORY USAGE.
 fn memory_key(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
@@ -44,9 +47,13 @@ pub const COMMANDS: &[Command] = &[
     SERVER.session_row("info", -1, 0, "1.0.0", "Tells how the node does.", info::info),
     SERVER.session_row("time", 1, FAST, "2.6.0", "Returns the time of the node.", observe::time),
     SERVER.session_row("role", 1, FAST, "2.8.12", "Tells whether the node is a primary or a replica.", replication::role),
-    SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Commands on the log of slow commands.", observe::slowlog),
+    SERVER.session_row("slowlog", -2, ADMIN, "2.2.12", "Commands on the log of slow commands.", command_log::slowlog),
+    SERVER.session_row("commandlog", -2, ADMIN, "8.1.0", "Commands on the logs of slow and of large commands.", command_log::commandlog),
+    SERVER.session_row("monitor", 1, ADMIN, "1.0.0", "Shows every request that runs on the node from now on.", monitor::monitor),
+    SERVER.session_row("module", -2, ADMIN, "4.0.0", "Commands on modules.", observe::module),
+    SERVER.session_row("lolwut", -1, FAST, "5.0.0", "Returns a picture and the version.", observe::lolwut),
     SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Commands on the most used keys.", hot_keys::hotkeys),
-    SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Commands on latencies.", observe::latency),
+    SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Commands on latencies.", latency::latency),
     SERVER.session_row("debug", -2, ADMIN | NO_MULTI, "1.0.0", "Commands for who looks for a fault.", observe::debug),
     Group::Generic.session_row("invalidate", -2, 0, "7.0.0", "Commands on the removal of keys by pattern, in the whole cluster.", invalidate::invalidate),
     SERVER.session_row("save", 1, ADMIN | NO_MULTI, "1.0.0", "Answers when everything is on disk.", disk::save),

@@ -1,4 +1,4 @@
-//! Commands that show the state of the node: TIME, SLOWLOG, LATENCY, DEBUG.
+//! Commands that show the state of the node: TIME, MODULE, LOLWUT, DEBUG.
 
 use shared::resp::write;
 use shared::rt::time::{self as clock, Duration};
@@ -13,25 +13,12 @@ use crate::server::command::subcommand::{self, Subcommand};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Entries in a reply of SLOWLOG GET without a count.
-const SLOWLOG_COUNT_DEFAULT: i64 = 10;
-
 /// Longest DEBUG SLEEP, seconds.
 const SLEEP_S_MAX: f64 = 3_600.0;
 
 #[rustfmt::skip]
-const SLOWLOG: &[Subcommand] = &[
-    Subcommand { name: "get", arity: -2, handler: slowlog_get, help: &["GET [<count>]", "    Return top <count> entries from the slowlog (default: 10, -1 mean all)."] },
-    Subcommand { name: "len", arity: 2, handler: slowlog_len, help: &["LEN", "    Return the length of the slowlog."] },
-    Subcommand { name: "reset", arity: 2, handler: slowlog_reset, help: &["RESET", "    Reset the slowlog."] },
-];
-
-#[rustfmt::skip]
-const LATENCY: &[Subcommand] = &[
-    Subcommand { name: "latest", arity: 2, handler: nothing, help: &["LATEST", "    Return the latest latency samples for all events."] },
-    Subcommand { name: "history", arity: 3, handler: nothing, help: &["HISTORY <event>", "    Return time-latency samples for the <event> class."] },
-    Subcommand { name: "reset", arity: -2, handler: latency_reset, help: &["RESET [<event> ...]", "    Reset latency data of one or more <event> classes."] },
-    Subcommand { name: "doctor", arity: 2, handler: latency_doctor, help: &["DOCTOR", "    Return a human readable latency analysis report."] },
+const MODULE: &[Subcommand] = &[
+    Subcommand { name: "list", arity: 2, handler: module_list, help: &["LIST", "    Return the loaded modules. This server cannot load any."] },
 ];
 
 #[rustfmt::skip]
@@ -54,69 +41,40 @@ pub fn time(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
     Ok(())
 }
 
-/// `SLOWLOG subcommand …`
+/// `MODULE LIST`: tools ask it to learn which commands there are.
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
-pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("slowlog", SLOWLOG, context, args, reply)
-}
-
-fn slowlog_get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let count = match args.len() {
-        2 => SLOWLOG_COUNT_DEFAULT,
-        _ => args
-            .int(2)
-            .ok()
-            .filter(|count| *count >= -1)
-            .ok_or(CommandError::text("ERR count should be greater than or equal to -1"))?,
-    };
-    let entries = context.node.slowlog.newest(usize::try_from(count).unwrap_or(usize::MAX));
-    reply.array(entries.len());
-    for entry in entries {
-        reply.array(6);
-        [entry.id, entry.at_s, entry.took_us].into_iter().for_each(|number| reply.int(number as i64));
-        reply.array(entry.words.len());
-        entry.words.iter().for_each(|word| reply.bulk(word));
-        reply.bulk(entry.peer.as_bytes());
-        reply.bulk(entry.name.as_bytes());
+/// Any other subcommand.
+pub fn module(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if ["load", "loadex", "unload"].iter().any(|name| args.is(1, name)) {
+        return Err(CommandError::text("ERR this server cannot load modules"));
     }
-    Ok(())
+    subcommand::run("module", MODULE, context, args, reply)
 }
 
-fn slowlog_len(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.node.slowlog.len());
-    Ok(())
-}
-
-fn slowlog_reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.node.slowlog.clear();
-    reply.ok();
-    Ok(())
-}
-
-/// `LATENCY subcommand …`: the node does not monitor latency events.
-///
-/// # Errors
-///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
-pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    subcommand::run("latency", LATENCY, context, args, reply)
-}
-
-fn nothing(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+fn module_list(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     reply.array(0);
     Ok(())
 }
 
-fn latency_reset(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(0);
-    Ok(())
-}
-
-fn latency_doctor(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.verbatim("Latency monitoring is not available here; the slow log is: SLOWLOG GET.");
+/// `LOLWUT [VERSION version]`: a picture, and the version. The picture shows how the keys spread over the
+/// slots.
+///
+/// # Errors
+///
+/// The version is not an integer.
+pub fn lolwut(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if args.is(1, "version") && args.len() > 2 {
+        args.int(2)?;
+    }
+    let keys: Vec<_> = context.node.keyspace.stats().map(|stats| stats.keys()).collect();
+    let columns: Vec<usize> = keys.chunks(4).map(|partitions| partitions.iter().sum()).collect();
+    let highest = columns.iter().copied().max().unwrap_or(0).max(1);
+    let bars = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+    let picture: String =
+        columns.iter().map(|keys| bars[(keys * (bars.len() - 1)).div_ceil(highest)]).collect();
+    reply.verbatim(&format!("{picture}\nRustiDocs ver. {}\n", env!("CARGO_PKG_VERSION")));
     Ok(())
 }
 

@@ -1,13 +1,14 @@
-//! The slow log: commands that took longer than `slowlog-log-slower-than`.
+//! Logs of recent commands that were slow, or had a large request or reply (`COMMANDLOG`, `SLOWLOG`).
 
 use std::collections::VecDeque;
 
 use parking_lot::Mutex;
-use shared::rt::time::{self, Duration};
+use shared::rt::time;
 
 use super::clients::Client;
-use crate::command::{Args, CommandSpec, flag};
-use crate::config::Config;
+use super::redaction;
+use crate::command::{Args, CommandSpec};
+use crate::config::validated::LogLimit;
 
 /// Largest number of words that an entry keeps (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
 const WORDS_MAX: usize = 32;
@@ -15,16 +16,16 @@ const WORDS_MAX: usize = 32;
 /// Largest length of a word that an entry keeps, bytes (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
 const WORD_BYTES_MAX: usize = 128;
 
-/// One slow command.
+/// One command.
 #[derive(Clone)]
 pub struct Entry {
-    /// Unique and ascending.
+    /// Unique and ascending in its log.
     pub id: u64,
     /// Time of the command, Unix seconds.
     pub at_s: u64,
-    /// Duration, microseconds.
-    pub took_us: u64,
-    /// Its words, shortened.
+    /// Its duration in microseconds, or the size of its request or reply in bytes.
+    pub measure: u64,
+    /// Its words, shortened, and without passwords.
     pub words: Vec<Vec<u8>>,
     /// Address of the client.
     pub peer: String,
@@ -32,48 +33,47 @@ pub struct Entry {
     pub name: String,
 }
 
-/// The newest slow commands.
+/// The three logs of a node.
 #[derive(Default)]
-pub struct SlowLog {
+pub struct CommandLogs {
+    /// Slow commands.
+    pub slow: CommandLog,
+    /// Commands with a large request.
+    pub large_request: CommandLog,
+    /// Commands with a large reply.
+    pub large_reply: CommandLog,
+}
+
+/// The newest commands that were beyond a threshold.
+#[derive(Default)]
+pub struct CommandLog {
+    /// The next id, and the entries with the newest first.
     inner: Mutex<(u64, VecDeque<Entry>)>,
 }
 
-impl SlowLog {
-    /// Adds a command if it was slow. Entries beyond `slowlog-max-len` are dropped, the oldest first.
+impl CommandLog {
+    /// Adds a command if its measure reaches the threshold. The oldest entries make room for it.
     #[inline]
-    pub fn note(
-        &self,
-        spec: &CommandSpec,
-        args: &Args<'_>,
-        took: Duration,
-        client: &Client,
-        config: &Config,
-    ) {
-        let slower_than = config.slowlog_slower_than_us;
-        if slower_than >= 0 && took.as_micros() >= slower_than as u128 && !spec.has(flag::SECRET) {
-            self.add(args, took, client, config.slowlog_len_max);
+    pub fn note(&self, limit: LogLimit, measure: u64, request: (&CommandSpec, &Args<'_>), client: &Client) {
+        if measure >= limit.threshold {
+            self.add(limit.len_max, measure, request, client);
         }
     }
 
     #[cold]
-    fn add(&self, args: &Args<'_>, took: Duration, client: &Client, max: usize) {
-        let mut words: Vec<Vec<u8>> = args.from(0).take(WORDS_MAX).map(shortened).collect();
+    fn add(&self, len_max: usize, measure: u64, (spec, args): (&CommandSpec, &Args<'_>), client: &Client) {
+        let mut words: Vec<_> =
+            redaction::shown(spec, args).into_iter().take(WORDS_MAX).map(shortened).collect();
         if args.len() > WORDS_MAX {
             words.truncate(WORDS_MAX - 1);
             words.push(format!("... ({} more arguments)", args.len() - WORDS_MAX + 1).into_bytes());
         }
+        let (peer, name) = (client.address(), client.name.lock().clone());
         let mut inner = self.inner.lock();
         let id = inner.0;
         inner.0 += 1;
-        inner.1.push_front(Entry {
-            id,
-            at_s: time::now_ms() / 1_000,
-            took_us: took.as_micros() as u64,
-            words,
-            peer: client.peer.to_string(),
-            name: client.name.lock().clone(),
-        });
-        inner.1.truncate(max);
+        inner.1.push_front(Entry { id, at_s: time::now_ms() / 1_000, measure, words, peer, name });
+        inner.1.truncate(len_max);
     }
 
     /// This many of the newest entries, newest first.

@@ -1,0 +1,262 @@
+//! The keys of slots: CLUSTERSCAN, CLUSTER SLOT-STATS and CLUSTER FLUSHSLOT, as in Valkey 9.1.
+
+use std::cmp::Reverse;
+use std::sync::LazyLock;
+
+use shared::limits::SLOTS;
+use shared::slot::Slot;
+
+use super::slots::parse_slot;
+use super::{Args, CommandError, Done, Reply, SessionContext, bus, subcommand};
+use crate::command::flag::{WHOLE_SLOT, WRITE};
+use crate::command::{CommandSpec, Group, KeyContext, KeySpec};
+use crate::commit::route::Route;
+use crate::keyspace::database::Database;
+use crate::keyspace::entry::Entry;
+use crate::keyspace::slot_table::ORDER_BITS;
+use crate::node::Node;
+use crate::{commit, glob};
+
+/// Number of keys that CLUSTERSCAN visits without COUNT, about.
+const SCAN_COUNT_DEFAULT: usize = 10;
+
+/// Number of slots in a reply of SLOT-STATS ORDERBY without LIMIT.
+const STATS_LIMIT_DEFAULT: usize = 16;
+
+/// The cursor of CLUSTERSCAN at the beginning and at the end.
+const ENDS: &[u8] = b"0";
+
+/// For each slot, the smallest number whose digits are a hash tag of it.
+static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
+    let (mut tags, mut missing) = (vec![0; SLOTS], SLOTS);
+    for number in 1.. {
+        let tag = &mut tags[Slot::of_key(format!("{number}").as_bytes()).index()];
+        if *tag == 0 {
+            (*tag, missing) = (number, missing - 1);
+        }
+        if missing == 0 {
+            break;
+        }
+    }
+    tags
+});
+
+/// The cursor of CLUSTERSCAN routes the request like a key. Any node answers the first one.
+pub(super) const CURSOR: KeySpec = KeySpec::Found {
+    find: |args, found| {
+        if args.at(1) != ENDS {
+            found(1);
+        }
+    },
+    shown: 1,
+};
+
+/// True if this node has all keys of a slot. Call it under the lock of the slot.
+fn is_whole(node: &Node, slot: Slot) -> bool {
+    node.view.is_mine(slot) || node.view.follows(slot)
+}
+
+/// The options of CLUSTERSCAN.
+struct ScanOptions<'a> {
+    pattern: Option<&'a [u8]>,
+    type_name: Option<&'a [u8]>,
+    count: usize,
+    slot: Option<Slot>,
+}
+
+impl<'a> ScanOptions<'a> {
+    fn parse(args: &Args<'a>) -> Result<ScanOptions<'a>, CommandError> {
+        let mut options =
+            ScanOptions { pattern: None, type_name: None, count: SCAN_COUNT_DEFAULT, slot: None };
+        for at in (2..args.len()).step_by(2) {
+            let value = args.get(at + 1).ok_or(CommandError::Syntax)?;
+            if args.is(at, "match") {
+                options.pattern = Some(value).filter(|pattern| *pattern != b"*");
+            } else if args.is(at, "type") {
+                let types = ["string", "list", "set", "zset", "hash", "stream"];
+                if !types.iter().any(|name| args.is(at + 1, name)) {
+                    let name = String::from_utf8_lossy(value);
+                    return Err(CommandError::owned(format!("ERR unknown type name '{name}'")));
+                }
+                options.type_name = Some(value);
+            } else if args.is(at, "count") {
+                let count = usize::try_from(args.int(at + 1)?).ok();
+                options.count = count.filter(|count| *count > 0).ok_or(CommandError::Syntax)?;
+            } else if !args.is(at, "slot") {
+                return Err(CommandError::Syntax);
+            } else if options.slot.replace(parse_slot(value)?).is_some() {
+                return Err(CommandError::text("ERR SLOT option can only be specified once"));
+            }
+        }
+        Ok(options)
+    }
+
+    fn wants(&self, entry: &Entry, wanted: Database, now_ms: u64) -> bool {
+        let (database, name) = Database::split(entry.key());
+        database == wanted
+            && entry.deadline() >= now_ms
+            && self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
+            && self.type_name.is_none_or(|it| it.eq_ignore_ascii_case(entry.type_name().as_bytes()))
+    }
+}
+
+/// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`: walks over the keys of the
+/// whole cluster, slot by slot.
+///
+/// A cursor is `order-{tag}-position`. The tag leads the client to the owner of the slot. Each process orders
+/// the keys of a slot in its own way. So a cursor with the order of another process begins its slot again,
+/// and no key is missed when a slot moves.
+pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    bus(context)?;
+    let (node, options) = (context.node, ScanOptions::parse(&args)?);
+    let order = node.keyspace.hasher().hash(b"order") >> 32;
+    let mut found = Vec::new();
+    let next = match args.at(1) {
+        ENDS => options.slot.or(Slot::new(0)).map(|slot| (slot, 0)),
+        cursor => {
+            let start = position(cursor, order).ok_or(CommandError::text("ERR Invalid cursor"))?;
+            if options.slot.is_some_and(|slot| slot != start.0) {
+                return Err(CommandError::text("ERR Cursor slot mismatch with SLOT argument"));
+            }
+            walk(node, start, &options, &mut |entry| {
+                if options.wants(entry, context.session.database, context.clock.now_ms) {
+                    found.push(entry.key().to_vec());
+                }
+            })?
+        }
+    };
+    reply.array(2);
+    match next {
+        Some((slot, from)) => reply.bulk(format!("{order}-{{{}}}-{from}", TAGS[slot.index()]).as_bytes()),
+        None => reply.bulk(ENDS),
+    }
+    reply.array(found.len());
+    found.iter().for_each(|key| reply.key(key));
+    Ok(())
+}
+
+/// Returns the slot of a cursor, and its position in the order of this process.
+fn position(cursor: &[u8], own_order: u64) -> Option<(Slot, u64)> {
+    let (order, rest) = std::str::from_utf8(cursor).ok()?.split_once("-{")?;
+    let from = rest.split_once("}-")?.1.parse::<u64>().ok().filter(|from| *from < 1 << ORDER_BITS)?;
+    Some((Slot::of_key(cursor), if order.parse::<u64>().ok()? == own_order { from } else { 0 }))
+}
+
+/// Visits entries from a position on, until there were enough or a slot is on another node. Returns the next
+/// position, or `None` at the end.
+fn walk(
+    node: &Node,
+    (first, mut from): (Slot, u64),
+    options: &ScanOptions<'_>,
+    visit: &mut dyn FnMut(&Entry),
+) -> Result<Option<(Slot, u64)>, CommandError> {
+    let (mut slot, mut visited) = (first, 0);
+    while visited < options.count {
+        let partition = node.keyspace.lock(slot.partition());
+        if !is_whole(node, slot) && slot == first {
+            return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
+        } else if !is_whole(node, slot) {
+            break;
+        }
+        let (entries, next_leaf) = partition.table(slot).scan(from, partition.hasher());
+        visited += entries.len();
+        entries.into_iter().for_each(|(_, entry)| visit(entry));
+        (slot, from) = match (next_leaf, Slot::new(slot.number() + 1)) {
+            (Some(from), _) => (slot, from),
+            (None, Some(next)) if options.slot.is_none() => (next, 0),
+            (None, _) => return Ok(None),
+        };
+    }
+    Ok(Some((slot, from)))
+}
+
+/// `CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY key-count [LIMIT count] [ASC | DESC]`: counts the keys
+/// in the slots of this shard, in all databases.
+pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    bus(context)?;
+    let node = context.node;
+    let own = Slot::all().filter(|slot| is_whole(node, *slot) || node.view.is_migrating(*slot));
+    let counted = |slot: Slot| (slot, node.keyspace.lock(slot.partition()).count_in_slot(slot));
+    let rows: Vec<_> = if args.is(2, "slotsrange") && args.len() == 5 {
+        let (first, last) = (parse_slot(args.at(3))?, parse_slot(args.at(4))?);
+        if first > last {
+            return Err(CommandError::owned(format!(
+                "ERR Start slot number {first} is greater than end slot number {last}"
+            )));
+        }
+        own.filter(|slot| (first..=last).contains(slot)).map(counted).collect()
+    } else if args.is(2, "orderby") {
+        let (limit, ascending) = ranking(&args)?;
+        let mut rows: Vec<_> = own.map(counted).collect();
+        if ascending {
+            rows.sort_by_key(|(_, keys)| *keys);
+        } else {
+            rows.sort_by_key(|(_, keys)| Reverse(*keys));
+        }
+        rows.truncate(limit);
+        rows
+    } else {
+        return Err(subcommand::wrong("cluster", args.at(1)));
+    };
+    reply.array(rows.len());
+    for (slot, keys) in rows {
+        reply.array(2);
+        reply.count(slot.index());
+        reply.map(1);
+        reply.bulk(b"key-count");
+        reply.count(keys);
+    }
+    Ok(())
+}
+
+/// Parses the arguments of ORDERBY. Returns the number of slots, and true for ASC.
+fn ranking(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
+    if !args.is(3, "key-count") {
+        return Err(CommandError::text("ERR Unrecognized sort metric for ORDERBY."));
+    }
+    let (mut limit, mut ascending, mut at) = (STATS_LIMIT_DEFAULT, false, 4);
+    while at < args.len() {
+        if args.is(at, "limit") && at + 1 < args.len() {
+            at += 1;
+            let number = args.int(at).ok().filter(|number| (1..=SLOTS as i64).contains(number));
+            limit = number.ok_or(CommandError::text(
+                "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).",
+            ))? as usize;
+        } else if args.is(at, "asc") || args.is(at, "desc") {
+            ascending = args.is(at, "asc");
+        } else {
+            return Err(CommandError::Syntax);
+        }
+        at += 1;
+    }
+    Ok((limit, ascending))
+}
+
+/// CLUSTER FLUSHSLOT as a write on all keys of its slot.
+const FLUSHSLOT: CommandSpec = Group::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
+
+/// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: removes the keys of a slot of this node, in all databases.
+pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    bus(context)?;
+    let (node, route) = (context.node, Route::Slot(parse_slot(args.at(2))?));
+    if args.len() > 4 || args.len() == 4 && !args.is(3, "async") && !args.is(3, "sync") {
+        return Err(CommandError::Syntax);
+    }
+    let Some(effects) = &mut context.effects else {
+        return Err(CommandError::text("ERR CLUSTER FLUSHSLOT cannot run in a transaction"));
+    };
+    if node.clients.paused().is_some() {
+        return Err(CommandError::text("TRYAGAIN Writes are paused"));
+    }
+    node.check_state(&FLUSHSLOT, context.config)?;
+    commit::run(node, effects, (&FLUSHSLOT, empty_slot, args), &route, context.clock, reply).map(drop)
+}
+
+fn empty_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let slot = parse_slot(args.at(2))?;
+    drop(context.partitions().partition(slot.partition()).take_slot(slot));
+    // In the log of a slot, this empties only that slot.
+    context.effect(&[b"FLUSHALL"]);
+    reply.ok();
+    Ok(())
+}

@@ -1,0 +1,140 @@
+//! The filters of CLIENT LIST and CLIENT KILL, as in Valkey 9.1. A client must pass all of them.
+
+use std::sync::atomic::Ordering;
+
+use super::list::flags;
+use crate::command::{Args, CommandError};
+use crate::node::clients::Client;
+use crate::server::command::SessionContext;
+
+type Result<T> = std::result::Result<T, CommandError>;
+
+/// The letters that FLAGS takes. This node sets only some of them.
+const FLAGS: &[u8] = b"OSMPxbtRBdcuAUreTIiEN";
+
+type Test<'a> = Box<dyn Fn(&Client) -> bool + 'a>;
+
+/// The filters of one request.
+pub(super) struct Filter<'a> {
+    /// Each test, with the result that it must have.
+    tests: Vec<(Test<'a>, bool)>,
+    /// The client that is left out because of SKIPME.
+    skipped: Option<u64>,
+}
+
+impl<'a> Filter<'a> {
+    /// Parses the arguments after the subcommand. `skips_me` holds without SKIPME.
+    pub(super) fn parse(context: &SessionContext<'_>, args: &Args<'a>, mut skips_me: bool) -> Result<Self> {
+        let (mut tests, mut at) = (Vec::new(), 2);
+        while at < args.len() {
+            let value = args.get(at + 1).ok_or(CommandError::Syntax)?;
+            let name = args.at(at).to_ascii_lowercase();
+            let (name, wanted) = name.strip_prefix(b"not-").map_or((&name[..], true), |name| (name, false));
+            let mut values = 1;
+            match (name, wanted) {
+                (b"skipme", true) if args.is(at + 1, "yes") || args.is(at + 1, "no") => {
+                    skips_me = args.is(at + 1, "yes");
+                }
+                (b"maxage" | b"idle", false) => return Err(CommandError::Syntax),
+                (b"id", _) => {
+                    let ids = ids(args, at + 1)?;
+                    values = ids.len();
+                    let test: Test<'a> = Box::new(move |client| ids.binary_search(&client.id).is_ok());
+                    tests.push((test, wanted));
+                }
+                _ => tests.push((test(context, name, value, args.int(at + 1))?, wanted)),
+            }
+            at += 1 + values;
+        }
+        Ok(Filter { tests, skipped: skips_me.then_some(context.session.client.id) })
+    }
+
+    /// The filter for the client with this address.
+    pub(super) fn of_address(address: &'a [u8]) -> Filter<'a> {
+        let test: Test<'a> = Box::new(move |client| client.address().as_bytes() == address);
+        Filter { tests: vec![(test, true)], skipped: None }
+    }
+
+    /// True if a client passes.
+    pub(super) fn takes(&self, client: &Client) -> bool {
+        self.skipped != Some(client.id) && self.tests.iter().all(|(test, wanted)| test(client) == *wanted)
+    }
+}
+
+/// Parses one or more ids from this argument on, and sorts them.
+fn ids(args: &Args<'_>, first: usize) -> Result<Vec<u64>> {
+    let mut ids: Vec<_> = (first..args.len()).map_while(|at| args.int(at).ok()).collect();
+    ids.sort_unstable();
+    match ids.first() {
+        Some(1..) => Ok(ids.into_iter().map(i64::unsigned_abs).collect()),
+        None if args.is(1, "list") => Err(CommandError::text("ERR Invalid client ID")),
+        _ => Err(CommandError::text("ERR client-id should be greater than 0")),
+    }
+}
+
+/// Returns the test of a filter with one value. `number` is that value as an integer.
+fn test<'a>(
+    context: &SessionContext<'_>,
+    name: &[u8],
+    value: &'a [u8],
+    number: Result<i64>,
+) -> Result<Test<'a>> {
+    let (now_ms, text) = (context.clock.now_ms, String::from_utf8_lossy(value));
+    let refused = |reason: String| CommandError::owned(format!("ERR {reason}"));
+    Ok(match name {
+        b"addr" => Box::new(move |client| client.address() == text),
+        b"laddr" => Box::new(move |client| client.local_address() == text),
+        b"ip" => Box::new(move |client| {
+            client.unix_socket.get().is_none() && client.peer.ip().to_canonical().to_string() == text
+        }),
+        b"name" => Box::new(move |client| *client.name.lock() == text),
+        b"lib-name" => Box::new(move |client| client.library.lock().0 == text),
+        b"lib-ver" => Box::new(move |client| client.library.lock().1 == text),
+        b"type" => {
+            let kind = match text.to_ascii_lowercase().as_str() {
+                "normal" => "normal",
+                "pubsub" => "pubsub",
+                "slave" | "replica" => "replica",
+                "master" | "primary" => "primary",
+                _ => return Err(refused(format!("Unknown client type '{text}'"))),
+            };
+            Box::new(move |client| type_of(client) == kind)
+        }
+        b"flags" if value.iter().all(|letter| FLAGS.contains(letter)) => {
+            Box::new(move |client| text.chars().all(|letter| flags(client).contains(letter)))
+        }
+        b"flags" => return Err(refused(format!("Unknown flags found in the provided filter: {text}"))),
+        b"capa" if value.iter().all(|letter| *letter == b'r') => {
+            Box::new(move |client| value.is_empty() || client.follows_redirects.load(Ordering::Relaxed))
+        }
+        b"capa" => return Err(refused(format!("Unknown capa found in the provided filter: {text}"))),
+        b"maxage" | b"idle" => {
+            let name = String::from_utf8_lossy(name).into_owned();
+            let seconds = number.map_err(|_| refused(format!("{name} is not an integer or out of range")))?;
+            if seconds <= 0 {
+                return Err(refused(format!("{name} should be greater than 0")));
+            }
+            Box::new(move |client| {
+                let since_ms =
+                    if name == "idle" { client.last_ms.load(Ordering::Relaxed) } else { client.since_ms };
+                now_ms.saturating_sub(since_ms) / 1_000 >= seconds.unsigned_abs()
+            })
+        }
+        b"user" if value == super::auth::USER => Box::new(|_| true),
+        b"user" => return Err(refused(format!("No such user '{text}'"))),
+        b"db" => {
+            let number = number.map_err(|_| refused("DB is not an integer or out of range".to_owned()))?;
+            Box::new(move |client| client.database.load(Ordering::Relaxed) as i64 == number)
+        }
+        _ => return Err(CommandError::Syntax),
+    })
+}
+
+/// The TYPE of a client. The link to this node's primary is no client here.
+fn type_of(client: &Client) -> &'static str {
+    match () {
+        () if client.is_replica.load(Ordering::Relaxed) => "replica",
+        () if client.subscribed() => "pubsub",
+        () => "normal",
+    }
+}

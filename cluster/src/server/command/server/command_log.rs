@@ -1,0 +1,89 @@
+//! COMMANDLOG, and SLOWLOG as the older name of one of its logs.
+
+use crate::command::{Args, CommandError, Reply};
+use crate::node::command_log::CommandLog;
+use crate::server::command::SessionContext;
+use crate::server::command::subcommand::{self, Subcommand};
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// Entries in a reply of SLOWLOG GET without a count.
+const COUNT_DEFAULT: i64 = 10;
+
+#[rustfmt::skip]
+const SLOWLOG: &[Subcommand] = &[
+    Subcommand { name: "get", arity: -2, handler: get, help: &["GET [<count>]", "    Return top <count> entries from the slowlog (default: 10, -1 mean all)."] },
+    Subcommand { name: "len", arity: 2, handler: len, help: &["LEN", "    Return the length of the slowlog."] },
+    Subcommand { name: "reset", arity: 2, handler: reset, help: &["RESET", "    Reset the slowlog."] },
+];
+
+#[rustfmt::skip]
+const COMMANDLOG: &[Subcommand] = &[
+    Subcommand { name: "get", arity: 4, handler: get, help: &["GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Return the newest entries of that log; -1 returns all."] },
+    Subcommand { name: "len", arity: 3, handler: len, help: &["LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Count the entries of that log."] },
+    Subcommand { name: "reset", arity: 3, handler: reset, help: &["RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "    Empty that log."] },
+];
+
+/// `SLOWLOG subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    subcommand::run("slowlog", SLOWLOG, context, args, reply)
+}
+
+/// `COMMANDLOG subcommand … type`
+///
+/// # Errors
+///
+/// The subcommand or the type is unknown, or the arguments are wrong.
+pub fn commandlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    subcommand::run("commandlog", COMMANDLOG, context, args, reply)
+}
+
+/// Returns the log that a request is about.
+fn chosen<'c>(context: &'c SessionContext<'_>, args: &Args<'_>) -> Result<&'c CommandLog> {
+    let (logs, last) = (&context.node.command_logs, args.len() - 1);
+    match () {
+        () if args.is(0, "slowlog") || args.is(last, "slow") => Ok(&logs.slow),
+        () if args.is(last, "large-request") => Ok(&logs.large_request),
+        () if args.is(last, "large-reply") => Ok(&logs.large_reply),
+        () => Err(CommandError::text(
+            "ERR type should be one of the following: slow, large-request, large-reply",
+        )),
+    }
+}
+
+fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let count = match args.len() {
+        2 => COUNT_DEFAULT,
+        _ => args
+            .int(2)
+            .ok()
+            .filter(|count| *count >= -1)
+            .ok_or(CommandError::text("ERR count should be greater than or equal to -1"))?,
+    };
+    let entries = chosen(context, &args)?.newest(usize::try_from(count).unwrap_or(usize::MAX));
+    reply.array(entries.len());
+    for entry in entries {
+        reply.array(6);
+        [entry.id, entry.at_s, entry.measure].into_iter().for_each(|number| reply.int(number as i64));
+        reply.array(entry.words.len());
+        entry.words.iter().for_each(|word| reply.bulk(word));
+        reply.bulk(entry.peer.as_bytes());
+        reply.bulk(entry.name.as_bytes());
+    }
+    Ok(())
+}
+
+fn len(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.count(chosen(context, &args)?.len());
+    Ok(())
+}
+
+fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    chosen(context, &args)?.clear();
+    reply.ok();
+    Ok(())
+}

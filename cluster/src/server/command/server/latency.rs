@@ -1,0 +1,138 @@
+//! LATENCY: histograms of commands, and the spikes of the latency monitor.
+
+use std::fmt::Write;
+
+use shared::rt::time::Duration;
+
+use crate::command::{Args, CommandError, Reply};
+use crate::node::latency::History;
+use crate::server::command::subcommand::{self, Subcommand};
+use crate::server::command::{SessionContext, table};
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// Length of the longest bar of LATENCY GRAPH, characters.
+const BAR_COLUMNS: u64 = 50;
+
+#[rustfmt::skip]
+const MEMBERS: &[Subcommand] = &[
+    Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Describe the spikes of each event, and what helps against them."] },
+    Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Draw the spikes of an event as bars."] },
+    Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return how many calls of these commands, or of all, took at most 1, 2, 4 ... microseconds."] },
+    Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the time and the milliseconds of each spike of an event."] },
+    Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the last and the longest spike of each event."] },
+    Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Forget the spikes of these events, or of all."] },
+];
+
+/// `LATENCY subcommand …`
+///
+/// # Errors
+///
+/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    subcommand::run("latency", MEMBERS, context, args, reply)
+}
+
+/// True if the request names this one, or names none.
+fn is_chosen(args: &Args<'_>, name: &str) -> bool {
+    args.len() == 2 || (2..args.len()).any(|index| args.is(index, name))
+}
+
+fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let rows = table::row_names().zip(context.node.stats.by_command());
+    let shown = rows.filter(|(name, command)| {
+        let container = name.split('|').next().unwrap_or_default();
+        command.durations.total() > 0 && (is_chosen(&args, name) || is_chosen(&args, container))
+    });
+    let shown: Vec<_> = shown.collect();
+    reply.map(shown.len());
+    for (name, command) in shown {
+        reply.bulk(name.as_bytes());
+        reply.map(2);
+        reply.bulk(b"calls");
+        reply.int(command.durations.total() as i64);
+        reply.bulk(b"histogram_usec");
+        let buckets = command.durations.by_doubling_us();
+        reply.map(buckets.len());
+        buckets.into_iter().flat_map(<[u64; 2]>::from).for_each(|number| reply.int(number as i64));
+    }
+    Ok(())
+}
+
+fn latest(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let events = context.node.latency.all();
+    reply.array(events.len());
+    for (name, history) in events {
+        let (at_s, took_ms) = history.spikes.back().map_or((0, 0), |last| (last.at_s, last.took_ms));
+        reply.array(4);
+        reply.bulk(name.as_bytes());
+        [at_s, took_ms, history.longest_ms].into_iter().for_each(|number| reply.int(number as i64));
+    }
+    Ok(())
+}
+
+/// Returns the event that the request names, if it has spikes.
+fn event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, History)> {
+    context.node.latency.all().into_iter().find(|(name, _)| args.is(2, name))
+}
+
+fn history(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (_, history) = event(context, &args).unwrap_or_default();
+    reply.array(history.spikes.len());
+    for spike in history.spikes {
+        reply.array(2);
+        reply.int(spike.at_s as i64);
+        reply.int(spike.took_ms as i64);
+    }
+    Ok(())
+}
+
+fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.count(context.node.latency.reset(|name| is_chosen(&args, name)));
+    Ok(())
+}
+
+fn graph(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let Some((name, history)) = event(context, &args) else {
+        let name = String::from_utf8_lossy(args.at(2));
+        return Err(CommandError::owned(format!("ERR No samples available for event '{name}'")));
+    };
+    let durations = || history.spikes.iter().map(|spike| spike.took_ms);
+    let (low, high) = (durations().min().unwrap_or(0), durations().max().unwrap_or(0));
+    let mut text =
+        format!("{name} - high {high} ms, low {low} ms (all time high {} ms)\n", history.longest_ms);
+    for spike in &history.spikes {
+        let ago_s = (context.clock.now_ms / 1_000).saturating_sub(spike.at_s);
+        let bar = "#".repeat((spike.took_ms * BAR_COLUMNS).div_ceil(high.max(1)) as usize);
+        // Writing to a String does not fail.
+        let _ = writeln!(text, "{ago_s:>7} s ago {:>6} ms {bar}", spike.took_ms);
+    }
+    reply.verbatim(&text);
+    Ok(())
+}
+
+fn doctor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let describe = |(name, history): (&str, History)| {
+        let count = history.spikes.len() as u64;
+        let mean_ms = history.spikes.iter().map(|spike| spike.took_ms).sum::<u64>() / count.max(1);
+        let advice = match name {
+            "command" => "SLOWLOG GET shows the commands.",
+            "fast-command" => "These commands are short. They waited for a lock, or for a processor.",
+            "expire-cycle" => "Many keys, or large ones, expired at the same time.",
+            _ => "Many keys, or large ones, were evicted at once.",
+        };
+        format!(
+            "{name}: {count} spikes, {mean_ms} ms on average, {} ms at most. {advice}\n",
+            history.longest_ms
+        )
+    };
+    let report: String = context.node.latency.all().into_iter().map(describe).collect();
+    reply.verbatim(match () {
+        () if !report.is_empty() => &report,
+        () if context.config.latency_threshold == Duration::MAX => {
+            "The latency monitor is off. CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n"
+        }
+        () => "No event took as long as latency-monitor-threshold.\n",
+    });
+    Ok(())
+}
