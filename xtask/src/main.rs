@@ -14,6 +14,7 @@
 //! - [`tidy`]: checks rules that neither the compiler nor clippy knows.
 //! - [`child`]: child processes that end with xtask.
 //! - [`openapi`]: the service against its own description.
+//! - [`redis_suite`]: the test suite of Redis against our node.
 //! - [`repository`]: paths in the repository.
 
 use std::process::ExitCode;
@@ -24,6 +25,7 @@ mod child;
 mod openapi;
 mod package;
 mod pictures;
+mod redis_suite;
 mod repository;
 mod run;
 mod setup;
@@ -46,6 +48,8 @@ cargo xtask COMMAND
   test --doc            the examples in the documentation
   test --s3             a part of --all: versions and backups on the S3 of SeaweedFS
   test --openapi        a part of --all: schemathesis sends requests as /openapi.json describes them
+  test --redis-suite [UNIT]…
+                        a part of --all: Redis 7.0's own tests, on our node and on redis-server
   test --package [--programs DIR]
                         a part of --all: checks the packages, and installs them in a new Debian 12
   test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba

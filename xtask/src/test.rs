@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::bench::free_port;
 use crate::child::{Service, finish};
 use crate::repository::{built, root};
-use crate::{Outcome, build, openapi, package, setup, sim, translations, web};
+use crate::{Outcome, build, openapi, package, redis_suite, setup, sim, translations, web};
 
 /// Makes random tests try more cases than they do every day: [`shared::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
@@ -20,7 +20,8 @@ const TESTS_PER_CORE: usize = 2;
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
 /// The tests of the service whose outcome depends on the server, and those of commands that Redis 7.0 lacks.
-const ON_OTHER_SERVERS: &str = "binary(node) & test(/^conditions::replies/) | binary(service) \
+const ON_OTHER_SERVERS: &str = "binary(node) & test(/^(client_filters|compatibility)::/) \
+    | binary(node) & test(/^conditions::replies/) | binary(service) \
     & test(/^(away|control|disk|foreign|health|http|lease|race|rights|saving|two_services|yjs)::/)";
 
 /// The version of SeaweedFS, and the tests that run on its S3.
@@ -34,6 +35,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
         arguments.split_first().filter(|(first, rest)| *first == "--package" && names_no_crate(rest))
     {
         return package::test(rest);
+    }
+    if let Some((_, units)) = arguments.split_first().filter(|(first, _)| *first == "--redis-suite") {
+        return redis_suite::test(units);
     }
     setup::packages(setup::Purpose::Test)?;
     setup::nextest()?;
@@ -79,7 +83,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
-    let parts = [examples, openapi::test, || package::test(&[]), on_s3, on_other_servers];
+    let parts = [examples, openapi::test, || package::test(&[]), on_s3, || redis_suite::test(&[]), on_other_servers];
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
 

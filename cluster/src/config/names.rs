@@ -377,7 +377,7 @@ pub static OLDER: &[(&str, &str)] = &[
 
 /// Settings for the tests of Redis. As there, CONFIG GET finds them by name, but not by pattern.
 pub static HIDDEN: &[&str] =
-    &["aof-disable-auto-gc", "key-load-delay", "loading-process-events-interval-bytes", "rdb-key-save-delay"];
+    &["key-load-delay", "loading-process-events-interval-bytes", "rdb-key-save-delay"];
 
 /// Returns the index in [`ROWS`] of a current or older name.
 pub fn index(name: &str) -> Option<usize> {

@@ -123,7 +123,7 @@ fn with_a_threshold_of_zero_every_command_is_in_the_slow_log() {
         client.say(line);
     }
     let slow = slow(&mut client);
-    let expected = ["SET a 1", "SET b 2", "GET a", "GET b", "MULTI", "INCR a", "INCR b"];
+    let expected = ["AUTH (redacted)", "SET a 1", "SET b 2", "GET a", "GET b", "MULTI", "INCR a", "INCR b"];
     assert_eq!(slow[..expected.len()], expected);
     assert!(!slow.iter().any(|words| words.contains("secret") || words.contains("other")), "{slow:?}");
 }
