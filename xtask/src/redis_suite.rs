@@ -16,8 +16,7 @@ use crate::repository::{built, root};
 use crate::{Outcome, build, setup};
 
 /// The source of Debian 12's packages, for apt.
-const SOURCES: &str =
-    "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bookworm main\n";
+const SOURCES: &str = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bookworm main\n";
 
 /// Options of the suite. It goes on after a failure, and does not check how Redis lays out its values.
 const OPTIONS: [&str; 3] = ["--durable", "--ignore-encoding", "--ignore-digest"];
@@ -49,7 +48,11 @@ pub(crate) fn test(units: &[String]) -> Outcome {
         println!("{unit:<28}{:>8}{:>8}{:>8}", ours.passed, theirs.passed, theirs.all);
         (our_sum, their_sum) = (our_sum + ours.passed, their_sum + theirs.passed);
     }
-    println!("{:<28}{our_sum:>8}{their_sum:>8}\nThe failures are in {}.", "all", suite.join("logs").display());
+    println!(
+        "{:<28}{our_sum:>8}{their_sum:>8}\nThe failures are in {}.",
+        "all",
+        suite.join("logs").display()
+    );
     Ok(())
 }
 
@@ -69,9 +72,12 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
     fs::write(folder.join("sources.list"), SOURCES).map_err(failed(folder))?;
     for task in [&["update"][..], &["source", "--download-only", "redis"]] {
         let mut apt = Command::new("apt-get");
-        for (name, file) in
-            [("Etc::SourceList", "sources.list"), ("Etc::SourceParts", "none"), ("State::Lists", "lists"), ("Cache", "")]
-        {
+        for (name, file) in [
+            ("Etc::SourceList", "sources.list"),
+            ("Etc::SourceParts", "none"),
+            ("State::Lists", "lists"),
+            ("Cache", ""),
+        ] {
             apt.arg(format!("-oDir::{name}={}", folder.join(file).display()));
         }
         apt.arg("--quiet").args(task).current_dir(folder);
@@ -81,7 +87,8 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
     let archive = files.find(|file| file.to_string_lossy().ends_with(".orig.tar.gz"));
     let mut tar = Command::new("tar");
     tar.arg("-xzf").arg(archive.ok_or("the source package of redis has no archive")?);
-    tar.args(["--strip-components=1", "--wildcards", "--no-wildcards-match-slash", "*/tests"]).current_dir(&suite);
+    tar.args(["--strip-components=1", "--wildcards", "--no-wildcards-match-slash", "*/tests"])
+        .current_dir(&suite);
     finish(tar)?;
     Ok(suite)
 }
@@ -121,7 +128,10 @@ fn run(suite: &Path, unit: &str, program: &Path, options: &[&str]) -> Result<Cou
     let file = File::create(&log).map_err(failed(&log))?;
     let mut tcl = Command::new("timeout");
     tcl.args([UNIT_S_MAX, "tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", &port_text]);
-    tcl.args(["--single", unit, "--timeout", TEST_S_MAX]).args(OPTIONS).env("TERM", "dumb").current_dir(suite);
+    tcl.args(["--single", unit, "--timeout", TEST_S_MAX])
+        .args(OPTIONS)
+        .env("TERM", "dumb")
+        .current_dir(suite);
     tcl.stderr(file.try_clone().map_err(failed(&log))?).stdout(file).status().map_err(failed(suite))?;
     if let Some(how) = server.ended() {
         return Err(format!("{unit}: {how}; see {}", data.display()));

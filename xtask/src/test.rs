@@ -83,7 +83,8 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     model(deep)?;
     sim::test(deep)?;
-    let parts = [examples, openapi::test, || package::test(&[]), on_s3, || redis_suite::test(&[]), on_other_servers];
+    let parts =
+        [examples, openapi::test, || package::test(&[]), on_s3, || redis_suite::test(&[]), on_other_servers];
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
 

@@ -108,8 +108,8 @@ impl Settings {
     ///
     /// # Errors
     ///
-    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable and would change, is named
-    /// twice, or gets an invalid value.
+    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable and would
+    /// change, is named twice, or gets an invalid value.
     pub fn with(&self, pairs: &[(String, String)]) -> Result<(Settings, Config), SetError> {
         let mut new = self.clone();
         let refused =
@@ -118,7 +118,8 @@ impl Settings {
             names::index(name).ok_or_else(|| SetError::Unknown(name.clone()))?;
         }
         for (number, (name, value)) in pairs.iter().enumerate() {
-            // Tools set the value that they want without looking first. That is no change if it holds already.
+            // Tools set the value that they want without looking first. That is no change if it holds
+            // already.
             let is_allowed = |index: usize| {
                 let (row, now) = (&ROWS[index], &self.texts[index]);
                 row.3 == Change::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)

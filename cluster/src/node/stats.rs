@@ -223,8 +223,8 @@ impl Stats {
         self.evicted.fetch_add(keys, Ordering::Relaxed);
     }
 
-    /// Counts calls of the command or subcommand in this row, and their duration. Each counts with their mean.
-    /// A forwarded call has no duration.
+    /// Counts calls of the command or subcommand in this row, and their duration. Each counts with their
+    /// mean. A forwarded call has no duration.
     pub fn called(&self, row: usize, calls: u64, took: Duration) {
         let (Some(stats), took_ns) = (self.by_command.get(row), took.as_nanos() as u64) else { return };
         stats.nanos.fetch_add(took_ns, Ordering::Relaxed);

@@ -1,5 +1,5 @@
-//! Housekeeping: removes expired keys, disconnects idle clients, takes samples for INFO, reads changed certificates, and runs
-//! invalidations.
+//! Housekeeping: removes expired keys, disconnects idle clients, takes samples for INFO, reads changed
+//! certificates, and runs invalidations.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,6 +1,6 @@
 //! MONITOR: shows the requests that run on this node to clients that ask for them.
 
-use super::command::{Found, SessionContext, facts, table};
+use super::command::{Found, SessionContext, facts};
 use super::session::Session;
 use crate::command::{Args, CommandError, Reply};
 use crate::node::{Node, redaction};
@@ -50,7 +50,8 @@ pub(super) fn is_shown_late(found: Found) -> bool {
 #[cold]
 fn show(node: &Node, session: &Session, found: Found, args: &Args<'_>, caller: Caller) {
     // As in Redis, commands of administrators are not shown.
-    if facts::of(table::row_name(found.row(args))).is_some_and(|facts| facts.flags.contains(&"admin")) {
+    let member = facts::member(found.spec.name, args).map(|(_, facts)| facts);
+    if member.or(facts::of(found.spec.name)).is_some_and(|facts| facts.flags.contains(&"admin")) {
         return;
     }
     let origin = match (caller, session.client.unix_socket.get()) {

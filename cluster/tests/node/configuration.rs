@@ -127,7 +127,7 @@ fn a_wrong_start_is_refused_with_the_place_and_the_reason() {
         (&["--appendonly", "maybe"], ">>> 'appendonly \"maybe\"': argument must be 'yes' or 'no'"),
         (&["--timeout"], ">>> 'timeout': Bad directive or wrong number of arguments"),
         (&["--maxclients", "1", "2"], "Bad directive or wrong number of arguments"),
-        (&["--unixsocket", "/tmp/s"], ">>> 'unixsocket \"/tmp/s\"': clients connect over TCP only"),
+        (&["--loadmodule", "json.so"], ">>> 'loadmodule \"json.so\"': this server cannot load modules"),
         (&["--tls-port", "6380"], "'tls-cert-file': TLS needs a certificate and its key"),
         (&["--tls-cert-file", "a.crt"], "'tls-key-file': tls-cert-file needs its key"),
         (&["--cluster-enabled", "yes", "--tls-cluster", "yes"], "'tls-cert-file': TLS needs a certificate"),

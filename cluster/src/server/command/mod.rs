@@ -61,8 +61,9 @@ impl Found {
     /// Returns the row under which a request is counted: that of its subcommand, or else [`Found::index`].
     #[inline]
     pub fn row(&self, args: &Args<'_>) -> usize {
-        let member =
-            self.first_member.and_then(|first| table::member_row(first.into(), self.spec.name, args));
+        let member = self
+            .first_member
+            .and_then(|first| Some(usize::from(first) + facts::member(self.spec.name, args)?.0));
         member.unwrap_or(self.index)
     }
 }

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use super::{Command, Found, Handler, facts};
+use crate::command::CommandSpec;
 use crate::command::table::{self, Table};
-use crate::command::{Args, CommandSpec};
 
 /// The groups of commands that [`crate::command::table`] does not have. A new group is one more line here.
 static GROUPS: &[&[Command]] = &[
@@ -46,13 +46,6 @@ pub fn row_names() -> impl ExactSizeIterator<Item = &'static str> {
 /// Returns the name of the command or subcommand in a row.
 pub fn row_name(row: usize) -> &'static str {
     ROW_NAMES.get(row).copied().unwrap_or_default()
-}
-
-/// Returns the row of the subcommand that a request names. Those of `container` begin at `first`.
-pub(super) fn member_row(first: usize, container: &str, args: &Args<'_>) -> Option<usize> {
-    let mut members =
-        ROW_NAMES[first..].iter().map_while(|name| name.strip_prefix(container)?.strip_prefix('|'));
-    members.position(|member| args.is(1, member)).map(|at| first + at)
 }
 
 /// Returns the command with this name, in upper or lower case.

@@ -7,6 +7,8 @@ pub mod access;
 
 use std::sync::LazyLock;
 
+use crate::command::Args;
+
 static FACTS: LazyLock<Vec<Facts>> = LazyLock::new(|| read(include_str!("commands.txt")).unwrap_or_default());
 
 /// Metadata of a command or a subcommand (`config|get`), for COMMAND.
@@ -76,9 +78,15 @@ pub fn of(name: &str) -> Option<&'static Facts> {
 
 /// Returns the subcommands of a command.
 pub fn members(name: &str) -> impl Iterator<Item = &'static Facts> {
-    FACTS
+    let first = FACTS.partition_point(|facts| facts.name.bytes().lt(name.bytes().chain([b'|'])));
+    FACTS[first..]
         .iter()
-        .filter(move |facts| facts.name.split_once('|').is_some_and(|(container, _)| container == name))
+        .take_while(move |facts| facts.name.split_once('|').is_some_and(|(it, _)| it == name))
+}
+
+/// Returns the subcommand that a request of this command names, with its index among [`members`].
+pub fn member(name: &str, args: &Args<'_>) -> Option<(usize, &'static Facts)> {
+    members(name).enumerate().find(|(_, facts)| args.is(1, &facts.name[name.len() + 1..]))
 }
 
 impl Facts {

@@ -1,4 +1,5 @@
-//! INFO. Every field is measured. Fields about things that this node does not do, such as forks, are left out.
+//! INFO. Every field is measured. Fields about things that this node does not do, such as forks, are left
+//! out.
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
@@ -80,14 +81,13 @@ fn server(node: &Node) -> Vec<(String, String)> {
         "os" => system::name(),
         "arch_bits" => usize::BITS,
         "process_id" => std::process::id(),
-        "process_supervised" => if config.tells_manager && std::env::var_os("NOTIFY_SOCKET").is_some() { "systemd" } else { "no" },
+        "process_supervised" => node.settings().get("supervised").unwrap_or_default(),
         "run_id" => format!("{:016x}{:016x}{:08x}", node.proxy.run, node.started_ms, std::process::id()),
         "tcp_port" => if node.port == 0 { config.tls.port } else { node.port },
         "server_time_usec" => shared::rt::time::now_us(),
         "uptime_in_seconds" => uptime_s,
         "uptime_in_days" => uptime_s / 86_400,
         "io_threads_active" => node.workers.len(),
-        "executable" => std::env::current_exe().unwrap_or_default().display(),
         "availability_zone" => node.settings().get("availability-zone").unwrap_or_default(),
         "config_file" => node.settings().file.map(|file| file.display().to_string()).unwrap_or_default(),
     }
