@@ -84,6 +84,7 @@ pub struct HttpStats {
 /// The counters of one command.
 #[derive(Default)]
 struct CommandStats {
+    name: &'static str,
     /// Calls that are not in `durations`. So a call costs one addition with and without `latency-tracking`.
     calls: AtomicU64,
     /// The first call makes it, because most commands are never used.
@@ -95,6 +96,8 @@ struct CommandStats {
 
 /// The statistics of one command.
 pub struct CommandCalls {
+    /// Its name, such as `get` or `config|get`.
+    pub name: &'static str,
     /// Number of calls.
     pub calls: u64,
     /// Duration of all calls, microseconds.
@@ -108,8 +111,8 @@ pub struct CommandCalls {
 }
 
 impl Stats {
-    /// Counters for this number of commands.
-    pub fn new(commands: usize) -> Stats {
+    /// Counters with one row for each of these commands and subcommands.
+    pub fn new(names: impl Iterator<Item = &'static str>) -> Stats {
         Stats {
             connections: AtomicU64::new(0),
             rejected: AtomicU64::new(0),
@@ -120,7 +123,7 @@ impl Stats {
             traffic_before: Mutex::default(),
             rates: Mutex::default(),
             peak_bytes: AtomicU64::new(0),
-            by_command: (0..commands).map(|_| CommandStats::default()).collect(),
+            by_command: names.map(|name| CommandStats { name, ..CommandStats::default() }).collect(),
             lookups_before: Mutex::default(),
             errors: Mutex::default(),
             command_durations: Histogram::default(),
@@ -271,6 +274,7 @@ impl Stats {
         self.by_command.iter().map(move |stats| {
             let durations = stats.durations.get().map(Distribution::counts).unwrap_or_default();
             CommandCalls {
+                name: stats.name,
                 calls: load(&stats.calls) + durations.total(),
                 durations,
                 took_us: load(&stats.nanos) / 1_000,
@@ -278,6 +282,11 @@ impl Stats {
                 failed: load(&stats.failed),
             }
         })
+    }
+
+    /// The name of the command or subcommand in a row.
+    pub fn row_name(&self, row: usize) -> Option<&'static str> {
+        self.by_command.get(row).map(|stats| stats.name)
     }
 
     /// The counts of the keyspace since the last reset.
@@ -316,7 +325,7 @@ mod tests {
 
     #[test]
     fn no_error_is_left_out_of_the_count() {
-        let stats = Stats::new(0);
+        let stats = Stats::new(std::iter::empty());
         let codes = 2 * ERROR_CODES_MAX as u64;
         (0..codes).for_each(|code| stats.failed(&CommandError::owned(format!("CODE{code} of a client"))));
         let errors = stats.errors();

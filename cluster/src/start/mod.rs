@@ -168,7 +168,7 @@ impl RunningNode {
             replication.replacing();
         }
         write_pid(&config);
-        let stats = Stats::new(table::row_names().len());
+        let stats = Stats::new(table::row_names());
         stats.track_latency(config.latency_tracking);
         let node = Arc::new(Node {
             settings: RwLock::new((settings, Arc::new(config))),

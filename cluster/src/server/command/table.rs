@@ -43,11 +43,6 @@ pub fn row_names() -> impl ExactSizeIterator<Item = &'static str> {
     ROW_NAMES.iter().copied()
 }
 
-/// Returns the name of the command or subcommand in a row.
-pub fn row_name(row: usize) -> &'static str {
-    ROW_NAMES.get(row).copied().unwrap_or_default()
-}
-
 /// Returns the command with this name, in upper or lower case.
 #[inline]
 pub fn find(name: &[u8]) -> Option<Found> {

@@ -16,7 +16,6 @@ use crate::commit::eviction;
 use crate::node::Node;
 use crate::node::histogram::Histogram;
 use crate::node::role::LinkState;
-use crate::server::command::table;
 use crate::system;
 
 /// Returns all metrics.
@@ -88,8 +87,8 @@ fn requests(node: &Node, out: &mut Output<'_>) -> fmt::Result {
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
     out.gauge("clients_max", "The setting maxclients.", node.config().maxclients as u64)?;
     out.counter("refused_connections", "Connections refused by a limit or by protected mode.", refused)?;
-    let calls = table::row_names().zip(stats.by_command()).filter(|(_, command)| command.calls > 0);
-    let calls = calls.map(|(name, command)| (name.to_owned(), ConstCounter::new(command.calls)));
+    let calls = stats.by_command().filter(|command| command.calls > 0);
+    let calls = calls.map(|command| (command.name.to_owned(), ConstCounter::new(command.calls)));
     out.family("commands", "Commands that ran or were forwarded.", "command", calls)?;
     let errors = stats.errors().into_iter().map(|(code, count)| (code, ConstCounter::new(count)));
     out.family("errors", "Error replies, such as OOM and NOAUTH.", "code", errors)?;

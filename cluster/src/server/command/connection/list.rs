@@ -6,7 +6,7 @@ use super::filter::Filter;
 use crate::command::{Args, CommandError, Reply};
 use crate::node::clients::Client;
 use crate::node::traffic::Traffic;
-use crate::server::command::{SessionContext, table};
+use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -30,10 +30,12 @@ pub(super) fn flags(client: &Client) -> String {
 
 /// Returns one line of CLIENT LIST. It has the fields of Redis 7.0 in their order, and then newer ones. Those
 /// about buffers that this node does not have are 0, because clients fail to parse a line without them.
-fn line(client: &Client, now_ms: u64) -> String {
+fn line(context: &SessionContext<'_>, client: &Client) -> String {
+    let now_ms = context.clock.now_ms;
     let load = |count: &std::sync::atomic::AtomicUsize| count.load(Ordering::Relaxed);
     let (flags, queued) = (flags(client), client.queued.load(Ordering::Relaxed));
-    let command = load(&client.last_command).checked_sub(1).map_or("NULL", table::row_name);
+    let row = load(&client.last_command).checked_sub(1);
+    let command = row.and_then(|row| context.node.stats.row_name(row)).unwrap_or("NULL");
     let database = load(&client.database);
     let (library, version) = client.library.lock().clone();
     let [channels, patterns, shard_channels] = client.listens.each_ref().map(load);
@@ -64,7 +66,7 @@ fn line(client: &Client, now_ms: u64) -> String {
 ///
 /// Never fails.
 pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.verbatim(&line(&context.session.client, context.clock.now_ms));
+    reply.verbatim(&line(context, &context.session.client));
     Ok(())
 }
 
@@ -76,7 +78,7 @@ pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let filter = Filter::parse(context, &args, false)?;
     let clients = context.node.clients.all().into_iter().filter(|client| filter.takes(client));
-    reply.verbatim(&clients.map(|client| line(&client, context.clock.now_ms)).collect::<String>());
+    reply.verbatim(&clients.map(|client| line(context, &client)).collect::<String>());
     Ok(())
 }
 

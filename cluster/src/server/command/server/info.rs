@@ -15,7 +15,6 @@ use crate::node::stats::{CommandCalls, Counter};
 use crate::pubsub::Scope;
 use crate::server::command::SessionContext;
 use crate::server::command::connection::auth::REDIS_VERSION;
-use crate::server::command::table;
 use crate::system;
 
 /// A section: its name in requests, its title, its lines, and true if it is shown only on request.
@@ -255,30 +254,30 @@ fn cpu(_: &Node) -> Vec<(String, String)> {
 }
 
 fn commandstats(node: &Node) -> Vec<(String, String)> {
-    let line = |(name, command): (&str, CommandCalls)| {
-        let CommandCalls { calls, took_us, rejected, failed, .. } = command;
+    let line = |command: CommandCalls| {
+        let CommandCalls { name, calls, took_us, rejected, failed, .. } = command;
         let per_call = took_us as f64 / calls.max(1) as f64;
         let text = format!(
             "calls={calls},usec={took_us},usec_per_call={per_call:.2},rejected_calls={rejected},failed_calls={failed}"
         );
         (format!("cmdstat_{name}"), text)
     };
-    let all = table::row_names().zip(node.stats.by_command());
-    all.filter(|(_, command)| command.calls > 0 || command.rejected > 0).map(line).collect()
+    let all = node.stats.by_command();
+    all.filter(|command| command.calls > 0 || command.rejected > 0).map(line).collect()
 }
 
 fn latencystats(node: &Node) -> Vec<(String, String)> {
     let config = node.config();
-    let line = |(name, command): (&str, CommandCalls)| {
+    let line = |command: CommandCalls| {
         let part = |percent: &f64| {
             format!("p{percent}={:.3}", command.durations.percentile_ns(*percent) as f64 / 1_000.0)
         };
         let parts: Vec<_> = config.latency_percentiles.iter().map(part).collect();
-        (format!("latency_percentiles_usec_{name}"), parts.join(","))
+        (format!("latency_percentiles_usec_{}", command.name), parts.join(","))
     };
     let is_shown = config.latency_tracking && !config.latency_percentiles.is_empty();
-    let all = table::row_names().zip(node.stats.by_command());
-    all.filter(|(_, command)| is_shown && command.durations.total() > 0).map(line).collect()
+    let all = node.stats.by_command();
+    all.filter(|command| is_shown && command.durations.total() > 0).map(line).collect()
 }
 
 fn errorstats(node: &Node) -> Vec<(String, String)> {

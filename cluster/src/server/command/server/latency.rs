@@ -6,8 +6,8 @@ use shared::rt::time::Duration;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::latency::History;
+use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-use crate::server::command::{SessionContext, table};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -39,15 +39,15 @@ fn is_chosen(args: &Args<'_>, name: &str) -> bool {
 }
 
 fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let rows = table::row_names().zip(context.node.stats.by_command());
-    let shown = rows.filter(|(name, command)| {
+    let shown = context.node.stats.by_command().filter(|command| {
+        let name = command.name;
         let container = name.split('|').next().unwrap_or_default();
         command.durations.total() > 0 && (is_chosen(&args, name) || is_chosen(&args, container))
     });
     let shown: Vec<_> = shown.collect();
     reply.map(shown.len());
-    for (name, command) in shown {
-        reply.bulk(name.as_bytes());
+    for command in shown {
+        reply.bulk(command.name.as_bytes());
         reply.map(2);
         reply.bulk(b"calls");
         reply.int(command.durations.total() as i64);
