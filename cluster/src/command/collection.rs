@@ -18,19 +18,31 @@ pub struct ScanOptions<'a> {
     pattern: Option<&'a [u8]>,
     /// Number of entries to look at.
     pub count: usize,
+    /// True if the reply has no values or scores.
+    pub only_names: bool,
 }
 
 impl<'a> ScanOptions<'a> {
-    /// Parses `[MATCH pattern] [COUNT count]` from the argument at `first` on.
+    /// Parses `[MATCH pattern] [COUNT count]` from the argument at `first` on. `only_names` is the option
+    /// that leaves out values or scores, if the command has one.
     ///
     /// # Errors
     ///
     /// [`CommandError::Syntax`] for an unknown option, a missing value or a count below 1,
     /// [`CommandError::NotAnInteger`] if the count is not an integer.
-    pub fn parse(args: Args<'a>, first: usize) -> Result<ScanOptions<'a>, CommandError> {
-        let mut options = ScanOptions { pattern: None, count: 10 };
+    pub fn parse(
+        args: Args<'a>,
+        first: usize,
+        only_names: Option<&str>,
+    ) -> Result<ScanOptions<'a>, CommandError> {
+        let mut options = ScanOptions { pattern: None, count: 10, only_names: false };
         let mut at = first;
         while at < args.len() {
+            if only_names.is_some_and(|option| args.is(at, option)) {
+                options.only_names = true;
+                at += 1;
+                continue;
+            }
             let Some(value) = args.get(at + 1) else { return Err(CommandError::Syntax) };
             if args.is(at, "count") {
                 let count = args.int(at + 1)?;

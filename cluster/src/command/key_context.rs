@@ -7,12 +7,12 @@ use shared::slot::Slot;
 use super::notify::{self, Event, Touch};
 use super::pending_effects::{PendingEffects, WaitForKeys};
 use super::spec::KeysHandler;
-use super::{Args, Clock, CommandError, Reply, Request};
+use super::{Args, Clock, CommandError, Reply, Request, overdue_fields};
 use crate::keyspace::Partitions;
 use crate::keyspace::clock::Lfu;
 use crate::keyspace::entry::{Deadline, Entry, NEVER};
 use crate::keyspace::slot_table::EntryPosition;
-use crate::keyspace::value::Collection;
+use crate::keyspace::value::{Collection, LiveHash};
 use crate::pubsub::{PubSub, Scope};
 
 /// Keys whose memory is prefetched at the same time. All of it must still be in the processor's cache when
@@ -300,6 +300,17 @@ impl<'c> KeyContext<'c> {
         Ok(result)
     }
 
+    /// Returns the hash of a key, for reads. On a replica, [`KeyContext::find`] would show overdue fields.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::WrongType`] if the key holds another type.
+    #[inline]
+    pub fn hash(&mut self, key: &[u8]) -> Result<Option<LiveHash<'_>>, CommandError> {
+        let now_ms = self.clock.now_ms;
+        Ok(self.find(key)?.map(|hash| LiveHash::new(hash, now_ms)))
+    }
+
     /// Returns the collection of a key.
     ///
     /// # Errors
@@ -425,6 +436,11 @@ impl<'c> KeyContext<'c> {
         self.touched(key, Touch::Changed);
     }
 
+    /// Returns true if the command has changed a key.
+    pub fn has_changed(&self) -> bool {
+        self.effects.changes > 0
+    }
+
     /// Records an effect on a key, for keyspace events.
     #[inline]
     fn touched(&mut self, key: &[u8], touch: Touch) {
@@ -526,6 +542,10 @@ impl<'c> KeyContext<'c> {
         }
         if used {
             self.clock.touch(entry, &mut self.effects.rng);
+        }
+        if entry.has_overdue_fields(self.clock.now_ms) {
+            return overdue_fields::survives(partition, self.effects, (slot, position), &self.clock)
+                .then_some(position);
         }
         Some(position)
     }

@@ -10,6 +10,7 @@
 //! - [`clock`]: the time, as a command sees it; [`deadline`]: times to live; [`float`]: parsing of floats;
 //!   [`long_double`]: sums of them.
 //! - `database`: requests in numbered databases.
+//! - [`expiry_options`]: options of writes with deadlines; `overdue_fields`: removal of expired hash fields.
 //! - [`notify`]: keyspace notifications. `collection`: shared parts of the commands on collections.
 //! - One module for each group of commands, with its rows in `COMMANDS`.
 
@@ -19,13 +20,16 @@ pub mod collection;
 mod database;
 pub mod deadline;
 pub mod error;
+pub mod expiry_options;
 pub mod float;
+pub mod geo;
 pub mod hash;
 pub mod key_context;
 pub mod keys;
 pub mod list;
 pub mod long_double;
 pub mod notify;
+pub(crate) mod overdue_fields;
 pub(crate) mod pending_effects;
 pub mod reply;
 pub mod set;

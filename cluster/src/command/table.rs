@@ -12,6 +12,7 @@ static GROUPS: &[&[KeysCommand]] = &[
     super::list::COMMANDS,
     super::set::COMMANDS,
     super::sorted_set::COMMANDS,
+    super::geo::COMMANDS,
     super::stream::COMMANDS,
 ];
 

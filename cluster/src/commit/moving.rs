@@ -46,7 +46,7 @@ impl Presence {
         spec.keys.each(args, &mut |index| {
             let key = args.at(index);
             let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
-            let alive = entry.is_some_and(|entry| entry.deadline() >= now_ms);
+            let alive = entry.is_some_and(|entry| entry.is_alive(now_ms));
             self.found |= alive;
             self.missing |= !alive;
             seen += 1;
@@ -224,7 +224,7 @@ impl<'s> KeysInTransit<'s> {
                 return Err(CommandError::text("TRYAGAIN The key is being migrated already"));
             }
             let entry = partition.find(slot, key).and_then(|position| partition.at(slot, position));
-            let Some(entry) = entry.filter(|entry| entry.deadline() >= now_ms) else { continue };
+            let Some(entry) = entry.filter(|entry| entry.is_alive(now_ms)) else { continue };
             let ttl_ms = match entry.deadline() {
                 crate::keyspace::entry::NEVER => 0,
                 at => (at - now_ms).max(1),

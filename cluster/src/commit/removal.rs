@@ -1,15 +1,19 @@
-//! Keys that the node removes by itself, because they have expired or are evicted.
+//! Keys and hash fields that the node removes by itself, because they have expired or are evicted.
 
 use shared::slot::Slot;
 
 use crate::command::notify::Event;
+use crate::command::overdue_fields;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::Partition;
-use crate::keyspace::slot_table::SlotTable;
+use crate::keyspace::slot_table::{EntryPosition, SlotTable};
 use crate::node::Node;
 
-/// Removes expired keys of a partition, about `limit` at most, and logs that. Returns true if there may be
-/// more.
+/// Time after which a hash that is moving between nodes is looked at again, milliseconds.
+const MOVING_HASH_RETRY_MS: u64 = 500;
+
+/// Removes expired keys and hash fields of a partition, about `limit` of each at most, and logs that. Returns
+/// true if there may be more.
 pub fn remove_expired(
     node: &Node,
     effects: &mut PendingEffects,
@@ -34,10 +38,46 @@ pub fn remove_expired(
         partition.expire(slot, position);
         removed(node, effects, &mut partition, (slot, &key), Event::EXPIRED);
     }
-    more
+    let mut left = limit;
+    while left > 0
+        && let Some((slot, position)) = partition.next_overdue_hash(now_ms)
+    {
+        let key = partition.at(slot, position).map(|entry| entry.key());
+        // A key that changes while it is sent would stay on both nodes.
+        let is_sent = partition.in_transit.iter().any(|other| Some(&**other) == key);
+        if is_sent || node.slot_migrations.is_importing(slot) {
+            partition.postpone_hash(slot, position, now_ms + MOVING_HASH_RETRY_MS);
+            left -= 1;
+        } else {
+            left -= expire_fields(node, effects, &mut partition, (slot, position), now_ms, left).max(1);
+        }
+    }
+    more || left == 0
 }
 
-/// Removes a key if its deadline has passed, and logs that.
+/// Removes up to `limit` overdue fields of a hash, and logs that. Returns their number.
+fn expire_fields(
+    node: &Node,
+    effects: &mut PendingEffects,
+    partition: &mut Partition,
+    (slot, position): (Slot, EntryPosition),
+    now_ms: u64,
+    limit: usize,
+) -> usize {
+    let classes = node.config().notify;
+    effects.start(false);
+    let count = overdue_fields::remove(partition, effects, (slot, position), now_ms, limit, classes);
+    if count > 0 {
+        if let Err(error) = node.log.append(slot, &effects.payload) {
+            tracing::debug!(%error, "the removal of fields is not logged");
+        }
+        super::moving::changed(node, slot);
+        effects.keyspace_events.publish(classes, &node.pubsub);
+    }
+    count
+}
+
+/// Removes a key if its deadline has passed, or else its overdue fields, and logs that.
 pub fn expire_key(node: &Node, effects: &mut PendingEffects, key: &[u8], now_ms: u64) {
     let slot = Slot::of_key(key);
     let mut partition = node.keyspace.lock(slot.partition());
@@ -48,6 +88,8 @@ pub fn expire_key(node: &Node, effects: &mut PendingEffects, key: &[u8], now_ms:
     if partition.at(slot, position).is_some_and(|entry| entry.deadline() < now_ms) {
         partition.expire(slot, position);
         removed(node, effects, &mut partition, (slot, key), Event::EXPIRED);
+    } else if partition.at(slot, position).is_some_and(|entry| entry.has_overdue_fields(now_ms)) {
+        expire_fields(node, effects, &mut partition, (slot, position), now_ms, usize::MAX);
     }
 }
 

@@ -48,6 +48,8 @@ fn value(value: &Value, mixer: &mut Mixer) {
                 let mut mixer = Mixer::new();
                 mixer.bytes(name);
                 mixer.bytes(value);
+                // A field without a deadline has the digest that it had before fields could expire.
+                Some(hash.deadline(name)).filter(|at| *at != NEVER).into_iter().for_each(|at| mixer.word(at));
                 mixer.finish()
             });
             mixer.word(fields.fold(0, u64::wrapping_add));
@@ -260,5 +262,12 @@ mod tests {
         assert_eq!(entry(NEVER, 1), entry(NEVER, 2));
         assert_ne!(entry(NEVER, 1), entry(5, 1));
         assert_ne!(entry(6, 1), entry(5, 1));
+        let [never, early, late] = [NEVER, 5, 6].map(|deadline| {
+            let mut hash = Hash::new();
+            hash.set(b"f", b"v");
+            hash.set_deadline(b"f", deadline);
+            of(hash.into())
+        });
+        assert!(never != early && early != late);
     }
 }

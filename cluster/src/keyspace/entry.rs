@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use prefetch_index::prefetch_index;
 
 use super::compression;
-use super::value::Value;
+use super::value::{Collection, Hash, Value};
 
 /// The deadline of a key that has none, Unix milliseconds.
 pub const NEVER: u64 = u64::MAX;
@@ -106,6 +106,29 @@ impl Entry {
             Entry::Str(entry) => entry.deadline(),
             Entry::Object(object) => object.deadline,
         }
+    }
+
+    /// Returns true if the key exists at this moment, Unix milliseconds. A hash ends with its last field.
+    pub fn is_alive(&self, now_ms: u64) -> bool {
+        self.deadline() >= now_ms && self.as_hash().is_none_or(|hash| hash.latest_deadline() >= now_ms)
+    }
+
+    /// Returns true if it is a hash with a field whose deadline is before `now_ms`.
+    #[inline]
+    pub fn has_overdue_fields(&self, now_ms: u64) -> bool {
+        self.as_hash().is_some_and(|hash| hash.earliest_deadline() < now_ms)
+    }
+
+    /// Returns the value if it is a hash.
+    #[inline]
+    pub fn as_hash(&self) -> Option<&Hash> {
+        self.as_object().and_then(Hash::of)
+    }
+
+    /// Returns the value, for changes, if it is a hash.
+    #[inline]
+    pub fn as_hash_mut(&mut self) -> Option<&mut Hash> {
+        if let Entry::Object(object) = self { Hash::of_mut(&mut object.value) } else { None }
     }
 
     /// Sets the deadline; [`NEVER`] removes it.

@@ -12,6 +12,7 @@
 //! - [`prefetch`]: prefetches memory for look-ups.
 //! - [`value`]: the types of values that are not strings.
 //! - [`wheel`]: deadlines of keys; [`sieve`]: their order for eviction by SIEVE.
+//! - `expiring_hashes`: hashes whose fields have deadlines.
 //! - [`watch`]: keys that transactions watch; [`blocked`]: clients that wait for keys.
 //! - [`tracking`]: keys that clients cache.
 
@@ -23,6 +24,7 @@ pub mod database_sizes;
 pub mod digest;
 pub mod dump;
 pub mod entry;
+mod expiring_hashes;
 pub mod globals;
 pub mod lines;
 pub mod locks;

@@ -11,6 +11,7 @@ use super::blocked::BlockedClients;
 use super::database::Database;
 use super::database_sizes::{self, DatabaseSizes, Size};
 use super::entry::{Deadline, Entry, NEVER};
+use super::expiring_hashes::ExpiringHashes;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
 use super::tracking::Tracked;
@@ -32,6 +33,8 @@ pub struct Partition {
     sizes: DatabaseSizes,
     /// Deadlines of the keys.
     wheel: Wheel,
+    /// Hashes whose fields have deadlines.
+    expiring_hashes: ExpiringHashes,
     /// Order of the keys, while the policy is `allkeys-sieve`. Each key has at least one ticket.
     sieve: Option<Box<Sieve>>,
     /// Number of look-ups that found their key.
@@ -40,6 +43,8 @@ pub struct Partition {
     pub misses: u64,
     /// Number of keys that were removed because their deadline had passed.
     pub expired: u64,
+    /// Number of fields of hashes that were removed for that reason.
+    pub expired_fields: u64,
     /// Keys that transactions watch.
     pub watched: Watched,
     /// Keys that clients cache.
@@ -74,10 +79,12 @@ impl Partition {
             volatile: 0,
             sizes: DatabaseSizes::default(),
             wheel: Wheel::new(now_ms),
+            expiring_hashes: ExpiringHashes::default(),
             sieve: None,
             hits: 0,
             misses: 0,
             expired: 0,
+            expired_fields: 0,
             watched: Watched::default(),
             tracked: Tracked::default(),
             blocked: BlockedClients::default(),
@@ -172,7 +179,9 @@ impl Partition {
         let Some(position) = (if there { Some(position) } else { self.find(slot, key) }) else {
             return false;
         };
-        let Some(entry) = self.table_mut(slot).at_mut(position) else { return false };
+        let table = &mut self.tables[slot.index() % SLOTS_PER_PARTITION];
+        let Some(entry) = table.at_mut(position) else { return false };
+        self.expiring_hashes.schedule(slot, entry, self.hasher, 0);
         let (before, after) = entry.remeasure();
         let empty = entry.as_object().is_some_and(super::value::Value::is_empty);
         self.memory = self.memory - before + after;
@@ -187,6 +196,7 @@ impl Partition {
     pub fn remove(&mut self, slot: Slot, position: EntryPosition) -> Option<Entry> {
         let hasher = self.hasher;
         let entry = self.table_mut(slot).remove(position, hasher)?;
+        self.expiring_hashes.forget(slot, &entry, hasher);
         self.keys -= 1;
         self.memory -= entry.memory();
         self.volatile -= usize::from(entry.deadline() != NEVER);
@@ -212,12 +222,15 @@ impl Partition {
         deadline: Deadline,
         clock: u32,
     ) {
-        let Some(entry) = self.table_mut(slot).at_mut(position) else { return };
+        let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) else { return };
         let (memory, old) = (entry.memory(), entry.deadline());
         let new = if let Deadline::At(at) = deadline { at } else { old };
         match entry {
             Entry::Str(string) => string.replace(value, new),
-            Entry::Object(_) => *entry = Entry::string(key, value, new, clock),
+            Entry::Object(_) => {
+                self.expiring_hashes.forget(slot, entry, self.hasher);
+                *entry = Entry::string(key, value, new, clock);
+            }
         }
         let now = entry.memory();
         self.memory = self.memory - memory + now;
@@ -275,9 +288,28 @@ impl Partition {
         more
     }
 
+    /// Returns a hash with overdue fields. The caller must settle, postpone or remove it.
+    pub fn next_overdue_hash(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
+        loop {
+            let (slot, hash) = self.expiring_hashes.pop_due(now_ms)?;
+            if let Some(position) = self.table(slot).find_hash(hash, self.hasher).next() {
+                return Some((slot, position));
+            }
+        }
+    }
+
+    /// Hides a hash from [`Partition::next_overdue_hash`] until a time, Unix milliseconds, or its next
+    /// change.
+    pub fn postpone_hash(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
+        if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
+            self.expiring_hashes.schedule(slot, entry, self.hasher, until_ms);
+        }
+    }
+
     /// Inserts an entry whose key is not in the table.
     #[inline]
-    pub fn insert(&mut self, slot: Slot, entry: Entry) {
+    pub fn insert(&mut self, slot: Slot, mut entry: Entry) {
+        self.expiring_hashes.schedule(slot, &mut entry, self.hasher, 0);
         self.keys += 1;
         self.memory += entry.memory();
         self.volatile += usize::from(entry.deadline() != NEVER);
@@ -359,6 +391,7 @@ impl Partition {
             .filter(|key| self.find(Slot::of_key(key), key).is_some())
             .for_each(|key| self.watched.changed(key));
         self.tracked.invalidate_slots(|_| true);
+        self.expiring_hashes = ExpiringHashes::default();
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
         self.sizes.clear();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
@@ -376,6 +409,7 @@ impl Partition {
             self.volatile -= usize::from(entry.deadline() != NEVER);
             self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
             self.watched.changed(entry.key());
+            self.expiring_hashes.forget(slot, entry, self.hasher);
         }
         table
     }
@@ -453,6 +487,7 @@ pub struct PartitionStats {
     hits: AtomicU64,
     misses: AtomicU64,
     expired: AtomicU64,
+    expired_fields: AtomicU64,
     /// [`Partition::sieve_len`]. Without a queue, unlocking does not store it.
     sieve: [AtomicUsize; 2],
     /// The sizes of the databases beside the first one. While they change, so do `keys` and `volatile`.
@@ -475,6 +510,9 @@ impl PartitionStats {
         self.hits.store(partition.hits, Ordering::Relaxed);
         self.misses.store(partition.misses, Ordering::Relaxed);
         self.expired.store(partition.expired, Ordering::Relaxed);
+        if partition.expired_fields > 0 {
+            self.expired_fields.store(partition.expired_fields, Ordering::Relaxed);
+        }
         if partition.sieve.is_some() {
             self.publish_sieve(partition);
         }
@@ -520,6 +558,11 @@ impl PartitionStats {
     /// Returns the number of keys that were removed because they had expired.
     pub fn expired(&self) -> u64 {
         self.expired.load(Ordering::Relaxed)
+    }
+
+    /// Returns the number of fields of hashes that were removed because they had expired.
+    pub fn expired_fields(&self) -> u64 {
+        self.expired_fields.load(Ordering::Relaxed)
     }
 
     /// Returns the memory of all entries, bytes.

@@ -167,6 +167,8 @@ pub struct Lookups {
     pub misses: u64,
     /// Number of keys that were removed because their deadline had passed.
     pub expired: u64,
+    /// Number of fields of hashes that were removed for that reason.
+    pub expired_fields: u64,
 }
 
 impl Lookups {
@@ -176,6 +178,7 @@ impl Lookups {
             hits: sum.hits + stats.hits(),
             misses: sum.misses + stats.misses(),
             expired: sum.expired + stats.expired(),
+            expired_fields: sum.expired_fields + stats.expired_fields(),
         })
     }
 }
@@ -296,6 +299,7 @@ impl Stats {
             hits: now.hits.saturating_sub(before.hits),
             misses: now.misses.saturating_sub(before.misses),
             expired: now.expired.saturating_sub(before.expired),
+            expired_fields: now.expired_fields.saturating_sub(before.expired_fields),
         }
     }
 

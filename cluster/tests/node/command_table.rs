@@ -10,6 +10,9 @@ use crate::server::Server;
 /// Fields with texts. Ours have texts of their own.
 const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
 
+/// Commands with options that Redis 7.0 lacks.
+const NEWER: &[&str] = &["bitcount", "geosearch", "geosearchstore", "hscan", "zrank", "zrevrank", "zscan"];
+
 /// The arity of each command without subcommands, by name.
 fn arities(client: &mut Raw) -> BTreeMap<String, i64> {
     let rows = client.call(&["COMMAND"]).items.into_iter();
@@ -59,7 +62,8 @@ fn all_that_is_told_of_commands_is_told_by_redis_too() {
     let ours = told(&mut Raw::connect(server.node.port(), true));
     let redis = told(&mut Raw::connect(redis.port(), true));
     let both = ours.iter().filter_map(|(name, ours)| Some((name, ours, redis.get(name)?)));
-    let (equal, different): (Vec<_>, Vec<_>) = both.partition(|(_, ours, redis)| ours == redis);
+    let (equal, different): (Vec<_>, Vec<_>) =
+        both.partition(|(name, ours, redis)| ours == redis || NEWER.contains(&name.as_str()));
     let different: Vec<_> = different
         .iter()
         .map(|(name, ours, redis)| format!("{name}\n ours  {ours:?}\n redis {redis:?}"))

@@ -5,7 +5,7 @@
 //! commands. `DIFFERENTIAL_KEY` prints the commands on one key.
 
 use crate::raw::{Frame, Raw};
-use crate::templates::{Generator, collections, strings};
+use crate::templates::{Generator, collections, geo, strings};
 use shared::rt::rng::random_u64;
 use shared::testing::node::Program;
 use shared::testing::{Node, TempFolder};
@@ -52,6 +52,11 @@ const STRINGS: Suite = Suite {
         let kinds = ["k", "o", "q", "g", "{tag}k"].into_iter();
         kinds.flat_map(|kind| (0..4).map(move |number| format!("{kind}{number}"))).collect()
     },
+};
+
+const GEO: Suite = Suite {
+    templates: geo::TEMPLATES,
+    keys: || (0..4).map(|number| format!("places{number}")).chain(["distances".into()]).collect(),
 };
 
 struct Pair {
@@ -293,6 +298,13 @@ fn random_commands_on_collections_are_answered_as_by_redis_in_resp2() {
 #[test]
 fn random_commands_on_collections_are_answered_as_by_redis_in_resp3() {
     run(&COLLECTIONS, true);
+}
+
+#[test]
+fn random_commands_on_places_are_answered_as_by_redis() {
+    let resp3 = variable("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
+    println!("DIFFERENTIAL_RESP={}", 2 + u8::from(resp3));
+    run(&GEO, resp3);
 }
 
 #[test]

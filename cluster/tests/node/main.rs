@@ -15,6 +15,7 @@
 //!   without TCP. [`compatibility`]: writes `docs/COMPATIBILITY.md`.
 //! - [`conditions`]: writes that depend on the present value. [`consistency`]: the setting of that name.
 //! - [`databases`]: numbered databases.
+//! - [`field_expiry`]: hash fields that expire, and other commands that Redis 7.0 lacks.
 //! - [`http`]: the HTTP port. [`invalidation`]: removals by pattern. [`hot_keys`]: HOTKEYS.
 //! - [`tracking`]: CLIENT TRACKING. [`near_cache`]: its client in `shared`. [`compression`]: long strings.
 //! - [`expiring`], [`eviction`], [`full_disk`], [`broken_disk`], [`recovery`], [`bad_input`]: limits, damage,
@@ -64,6 +65,7 @@ mod dumps;
 mod endpoints;
 mod eviction;
 mod expiring;
+mod field_expiry;
 mod from_redis;
 mod full_disk;
 mod hot_keys;

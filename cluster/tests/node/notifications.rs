@@ -10,7 +10,7 @@ use shared::testing::{Node, TempFolder, wait};
 use crate::raw::Raw;
 use crate::replication;
 use crate::server::Server;
-use crate::templates::{Generator, collections, strings};
+use crate::templates::{Generator, collections, geo, strings};
 
 /// Number of commands in one run.
 const COMMANDS: usize = 6_000;
@@ -93,6 +93,11 @@ fn changes_of_strings_and_keys_are_told_as_by_redis() {
 #[test]
 fn changes_of_collections_are_told_as_by_redis() {
     alike(collections::TEMPLATES, "KEAn");
+}
+
+#[test]
+fn changes_of_places_are_told_as_by_redis() {
+    alike(geo::TEMPLATES, "KEAn");
 }
 
 #[test]

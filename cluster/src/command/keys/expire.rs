@@ -1,5 +1,7 @@
 //! Deadlines of keys.
 
+use std::ops::Range;
+
 use crate::command::deadline::TimeForm;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::{Entry, NEVER};
@@ -42,9 +44,9 @@ pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply
     set(context, &args, reply, TimeForm::UnixMillis, "pexpireat")
 }
 
-/// Conditions of the EXPIRE family.
+/// Conditions of the EXPIRE and HEXPIRE families.
 #[derive(Default)]
-struct Conditions {
+pub(crate) struct Conditions {
     none_yet: bool,
     one_already: bool,
     later: bool,
@@ -52,35 +54,33 @@ struct Conditions {
 }
 
 impl Conditions {
-    fn parse(args: &Args<'_>) -> Result<Conditions> {
-        let mut conditions = Conditions::default();
-        for (index, word) in args.from(3).enumerate() {
-            let index = index + 3;
+    /// Adds the conditions at these indices.
+    pub(crate) fn add(&mut self, args: &Args<'_>, indices: Range<usize>) -> Result {
+        for index in indices {
             match () {
-                () if args.is(index, "nx") => conditions.none_yet = true,
-                () if args.is(index, "xx") => conditions.one_already = true,
-                () if args.is(index, "gt") => conditions.later = true,
-                () if args.is(index, "lt") => conditions.earlier = true,
+                () if args.is(index, "nx") => self.none_yet = true,
+                () if args.is(index, "xx") => self.one_already = true,
+                () if args.is(index, "gt") => self.later = true,
+                () if args.is(index, "lt") => self.earlier = true,
                 () => {
-                    let word = String::from_utf8_lossy(word);
+                    let word = String::from_utf8_lossy(args.at(index));
                     return Err(CommandError::owned(format!("ERR Unsupported option {word}")));
                 }
             }
         }
-        if conditions.none_yet && (conditions.one_already || conditions.later || conditions.earlier) {
+        if self.none_yet && (self.one_already || self.later || self.earlier) {
             return Err(CommandError::text(
                 "ERR NX and XX, GT or LT options at the same time are not compatible",
             ));
         }
-        if conditions.later && conditions.earlier {
+        if self.later && self.earlier {
             return Err(CommandError::text("ERR GT and LT options at the same time are not compatible"));
         }
-        Ok(conditions)
+        Ok(())
     }
 
     /// Returns true if a new deadline may replace the old one. No deadline counts as later than any other.
-    fn hold(&self, old: u64, new: i64) -> bool {
-        let new = u64::try_from(new).unwrap_or(0);
+    pub(crate) fn hold(&self, old: u64, new: u64) -> bool {
         !(self.none_yet && old != NEVER
             || self.one_already && old == NEVER
             || self.later && new <= old
@@ -96,7 +96,8 @@ fn set(
     name: &'static str,
 ) -> Result {
     let key = args.at(1);
-    let conditions = Conditions::parse(args)?;
+    let mut conditions = Conditions::default();
+    conditions.add(args, 3..args.len())?;
     let now = context.now_ms();
     let at = form.moment(args.int(2)?, now, name)?;
     // This look-up counts as use of the key. Reading a deadline does not.
@@ -104,7 +105,7 @@ fn set(
         reply.int(0);
         return Ok(());
     };
-    if !conditions.hold(old, at) {
+    if !conditions.hold(old, u64::try_from(at).unwrap_or(0)) {
         reply.int(0);
         return Ok(());
     }

@@ -41,7 +41,7 @@ struct Filter<'a> {
 impl Filter<'_> {
     fn wants(&self, entry: &Entry) -> bool {
         let Some(name) = self.database.name_of(entry.key()) else { return false };
-        entry.deadline() >= self.now_ms
+        entry.is_alive(self.now_ms)
             && self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
             && self.type_name.as_ref().is_none_or(|name| name == entry.type_name())
     }

@@ -25,6 +25,12 @@ impl Event {
     pub(crate) const DELETED: Event = event(Class::Generic, "del");
     pub(crate) const DEADLINE: Event = event(Class::Generic, "expire");
     pub(crate) const TRIMMED: Event = event(Class::Stream, "xtrim");
+    pub(crate) const FIELDS_SET: Event = event(Class::Hash, "hset");
+    pub(crate) const FIELD_DEADLINE: Event = event(Class::Hash, "hexpire");
+    pub(crate) const FIELDS_PERSIST: Event = event(Class::Hash, "hpersist");
+    pub(crate) const FIELDS_EXPIRED: Event = event(Class::Expired, "hexpired");
+    /// A command gave fields a deadline that had passed.
+    pub(crate) const FIELDS_TOO_LATE: Event = event(Class::Hash, "hexpired");
 }
 
 /// Commands that change a value, with their events. `del` follows if nothing of the value is left.
@@ -39,8 +45,10 @@ const CHANGES: &[(&str, Event)] = &[
     ("copy", event(Class::Generic, "copy_to")),
     ("decr", event(Class::String, "incrby")),
     ("decrby", event(Class::String, "incrby")),
+    ("geoadd", event(Class::SortedSet, "zadd")),
     ("getset", event(Class::String, "set")),
     ("hdel", event(Class::Hash, "hdel")),
+    ("hgetdel", event(Class::Hash, "hdel")),
     ("hincrby", event(Class::Hash, "hincrby")),
     ("hincrbyfloat", event(Class::Hash, "hincrbyfloat")),
     ("hmset", event(Class::Hash, "hset")),
@@ -57,6 +65,7 @@ const CHANGES: &[(&str, Event)] = &[
     ("lset", event(Class::List, "lset")),
     ("ltrim", event(Class::List, "ltrim")),
     ("mset", event(Class::String, "set")),
+    ("msetex", event(Class::String, "set")),
     ("msetnx", event(Class::String, "set")),
     ("persist", event(Class::Generic, "persist")),
     ("psetex", event(Class::String, "set")),
@@ -91,6 +100,9 @@ const CHANGES: &[(&str, Event)] = &[
 #[rustfmt::skip]
 const STORES: &[(&str, Event)] = &[
     ("bitop", event(Class::String, "set")),
+    ("georadius", event(Class::SortedSet, "georadiusstore")),
+    ("georadiusbymember", event(Class::SortedSet, "georadiusstore")),
+    ("geosearchstore", event(Class::SortedSet, "geosearchstore")),
     ("sdiffstore", event(Class::Set, "sdiffstore")),
     ("sinterstore", event(Class::Set, "sinterstore")),
     ("sunionstore", event(Class::Set, "sunionstore")),
@@ -166,7 +178,7 @@ pub(super) fn replaces_value(args: &Args<'_>) -> bool {
 
 /// Returns true if a command that changes a key twice publishes two events.
 pub(super) fn publishes_each_time(args: &Args<'_>) -> bool {
-    args.is(0, "mset") || args.is(0, "msetnx")
+    args.is(0, "mset") || args.is(0, "msetex") || args.is(0, "msetnx")
 }
 
 /// Adds the events of an element that moved to another list, or to the other end of the same list.

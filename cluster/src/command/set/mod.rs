@@ -175,7 +175,7 @@ fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
         scan_nothing(reply);
         return Ok(());
     };
-    let options = ScanOptions::parse(args, 3)?;
+    let options = ScanOptions::parse(args, 3, None)?;
     let mut found = Packed::new();
     let next = set.scan(cursor, options.count, |member| {
         if options.takes(member) {

@@ -74,7 +74,7 @@ impl Options {
     }
 }
 
-pub(super) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
     let (options, first) = Options::parse(args)?;
     if options.increment {
         let score = increase(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;

@@ -7,10 +7,10 @@
 //! - [`pop`]: commands that remove the lowest or highest members, and may wait for some.
 //! - [`algebra`]: union, intersection and difference.
 
-mod add;
+pub(super) mod add;
 mod algebra;
 mod pop;
-mod range;
+pub(super) mod range;
 
 use super::collection::{Sample, ScanOptions, cursor, random_index, scan_nothing, scan_reply};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
@@ -44,8 +44,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zscore", 3, READ | FAST, ONE_KEY, "1.2.0", "Returns the score of a member.", zscore),
     SORTED_SET.row("zmscore", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns the scores of members.", zmscore),
     SORTED_SET.row("zcard", 2, READ | FAST, ONE_KEY, "1.2.0", "Returns the number of members.", zcard),
-    SORTED_SET.row("zrank", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, lowest first.", zrank),
-    SORTED_SET.row("zrevrank", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, highest first.", zrevrank),
+    SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, lowest first.", zrank),
+    SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, highest first.", zrevrank),
     SORTED_SET.row("zcount", 4, READ | FAST, ONE_KEY, "2.0.0", "Counts members in a range of scores.", range::zcount),
     SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a range of members.", range::zlexcount),
     SORTED_SET.row("zrange", -4, READ, ONE_KEY, "1.2.0", "Returns members in a range.", range::zrange),
@@ -133,12 +133,23 @@ fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     Ok(())
 }
 
+/// `ZRANK key member [WITHSCORE]`
 fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Done {
+    let with_score = args.is(3, "withscore");
+    if args.len() != 3 + usize::from(with_score) {
+        return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
+    }
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     let found = set
         .and_then(|set| set.rank(args.at(2)).map(|rank| if reverse { set.len() - 1 - rank } else { rank }));
     match found {
+        Some(rank) if with_score => {
+            reply.array(2);
+            reply.count(rank);
+            score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
+        }
         Some(rank) => reply.count(rank),
+        None if with_score => reply.null_array(),
         None => reply.null(),
     }
     Ok(())
@@ -181,12 +192,14 @@ fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
         scan_nothing(reply);
         return Ok(());
     };
-    let options = ScanOptions::parse(args, 3)?;
+    let options = ScanOptions::parse(args, 3, Some("noscores"))?;
     let mut found = Packed::new();
     let next = set.scan(cursor, options.count, |entry| {
         if options.takes(entry.member) {
             found.push_back(entry.member);
-            found.push_back(double::text(entry.score).as_bytes());
+            if !options.only_names {
+                found.push_back(double::text(entry.score).as_bytes());
+            }
         }
     });
     scan_reply(reply, next, &found);

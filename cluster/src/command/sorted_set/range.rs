@@ -186,7 +186,12 @@ pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &
 }
 
 /// Stores the members in a key, or removes the key if there are none. Replies with their number.
-pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], members: SortedSet, reply: &mut Reply<'_>) {
+pub(in crate::command) fn store(
+    context: &mut KeyContext<'_>,
+    key: &[u8],
+    members: SortedSet,
+    reply: &mut Reply<'_>,
+) {
     reply.count(members.len());
     if members.is_empty() {
         context.remove(key);

@@ -112,7 +112,7 @@ fn bits(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops::Rang
     clamped(start, end, len).map(|bytes| bytes.start * 8..bytes.end * 8)
 }
 
-/// `BITCOUNT key [start end [BYTE | BIT]]`
+/// `BITCOUNT key [start [end [BYTE | BIT]]]`
 ///
 /// # Errors
 ///
@@ -126,8 +126,8 @@ pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     };
     let range = match args.len() {
         2 => Some(0..value.len() * 8),
-        4 | 5 => {
-            let (start, end) = (args.int(2)?, args.int(3)?);
+        3..=5 => {
+            let (start, end) = (args.int(2)?, if args.len() > 3 { args.int(3)? } else { -1 });
             if is_backwards(start, end) { None } else { bits(start, end, by_bit(&args, 4)?, value.len()) }
         }
         _ => return Err(CommandError::Syntax),

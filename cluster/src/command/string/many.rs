@@ -1,6 +1,9 @@
 //! Commands on several strings.
 
+use super::set::store;
+use crate::command::expiry_options::{Expiry, ExpiryOptions};
 use crate::command::key_context::PREFETCHED_KEYS;
+use crate::command::notify::Event;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::{Deadline, NEVER};
 
@@ -46,6 +49,47 @@ pub fn msetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     }
     reply.flag(new);
     Ok(())
+}
+
+/// `MSETEX count key value… [NX | XX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]`: sets all keys, or none.
+///
+/// # Errors
+///
+/// The count or the time is invalid, or the options are unknown or contradict each other.
+pub fn msetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let end = end_of_pairs(&args).ok_or(CommandError::text("ERR invalid numkeys value or out of range"))?;
+    if end > args.len() {
+        return Err(CommandError::Syntax);
+    }
+    let mut options = ExpiryOptions::default();
+    options.add(&args, end..args.len(), &["nx", "xx", "keepttl"])?;
+    let deadline = match options.expiry {
+        Some(Expiry::Time(form, at)) => Deadline::At(form.positive(&args, at, context.now_ms(), "msetex")?),
+        Some(Expiry::Keep) => Deadline::Keep,
+        Some(Expiry::Persist) | None => Deadline::At(NEVER),
+    };
+    let keys = (2..end).step_by(2);
+    let holds =
+        options.key_exists.is_none_or(|wanted| keys.clone().all(|at| context.exists(args.at(at)) == wanted));
+    for at in keys.filter(|_| holds) {
+        store(context, args.at(at), args.at(at + 1), deadline);
+        if matches!(options.expiry, Some(Expiry::Time(..))) {
+            context.event(args.at(at), Event::DEADLINE);
+        }
+    }
+    reply.flag(holds);
+    Ok(())
+}
+
+/// Finds the keys of MSETEX.
+pub(super) fn counted_keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
+    (2..end_of_pairs(args).unwrap_or(0).min(args.len())).step_by(2).for_each(found);
+}
+
+/// Returns the index behind the pairs that MSETEX has announced, or `None` if their count is invalid.
+fn end_of_pairs(args: &Args<'_>) -> Option<usize> {
+    let count = i32::try_from(args.int(1).ok()?).ok().filter(|count| *count > 0)?;
+    usize::try_from(count).ok()?.checked_add(1)?.checked_mul(2)
 }
 
 fn in_pairs(args: &Args<'_>, name: &str) -> Result {

@@ -17,12 +17,14 @@ pub mod many;
 pub mod range;
 pub mod set;
 
-use super::flag::{DENY_OOM, FAST, QUICK, READ, WRITE};
+use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, QUICK, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
 use super::{Group, KeySpec, KeysCommand};
 
 /// Every second argument from the first on: MSET.
 const PAIRS: KeySpec = KeySpec::Span { first: 1, last: -1, step: 2 };
+/// A number, then so many keys with their values: MSETEX.
+const COUNTED_PAIRS: KeySpec = KeySpec::Found { find: many::counted_keys, shown: 0 };
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 /// All arguments but the first: BITOP.
 const BEHIND_FIRST: KeySpec = KeySpec::Span { first: 2, last: -1, step: 1 };
@@ -49,6 +51,7 @@ pub const COMMANDS: &[KeysCommand] = &[
     STRING.row("mget", -2, READ | FAST, ALL_KEYS, "1.0.0", "Returns the texts of several keys.", many::mget),
     STRING.row("mset", -3, SETS, PAIRS, "1.0.1", "Has several keys hold a text each.", many::mset),
     STRING.row("msetnx", -3, SETS, PAIRS, "1.0.1", "Has several keys hold a text each if none of them exists.", many::msetnx),
+    STRING.row("msetex", -4, SETS | MOVABLE_KEYS, COUNTED_PAIRS, "9.1.0", "Has several keys hold a text each, and sets when they expire.", many::msetex),
     STRING.row("append", 3, QUICKLY, ONE_KEY, "2.0.0", "Puts a text behind that of a key.", range::append),
     STRING.row("strlen", 2, READ | FAST, ONE_KEY, "2.2.0", "Returns how long a text is.", range::strlen),
     STRING.row("getrange", 4, READ, ONE_KEY, "2.4.0", "Returns a part of a text.", range::getrange),

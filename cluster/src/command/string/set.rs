@@ -95,7 +95,7 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 /// Sets a key, and logs it with an absolute deadline.
-fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: Deadline) {
+pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: Deadline) {
     context.set_string(key, value, deadline);
     match deadline {
         Deadline::Keep => context.effect(&[b"SET", key, value, b"KEEPTTL"]),

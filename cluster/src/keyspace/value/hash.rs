@@ -1,10 +1,20 @@
 //! A hash: fields with values. Small hashes are packed in one allocation, large ones have an index.
+//!
+//! Fields may have deadlines. Such a hash has a form of its own, so other hashes pay nothing for that.
 
 use super::codec::{self, DecodeError, Reader, bytes_at, put_bytes, put_varint, varint_len};
 use super::dense::{Dense, Record};
+use super::field_deadlines::FieldDeadlines;
 use super::heap::allocated;
 use super::packed::Packed;
+use crate::keyspace::entry::NEVER;
 use shared::limits::{HASH_PACKED_BYTES_MAX, HASH_PACKED_ENTRIES_MAX};
+
+/// The first byte of an encoded hash with deadlines. The plain encoding follows. Then each field has a
+/// varint: its deadline plus one, or 0 for none.
+const WITH_DEADLINES: u8 = 0x81;
+
+const _: () = assert!(size_of::<Hash>() == size_of::<Packed>(), "the other forms take no room");
 
 /// Fields with values.
 #[derive(Debug, Clone)]
@@ -17,6 +27,16 @@ enum Repr {
     /// Names and values in turn, in the order of insertion.
     Packed(Packed),
     Indexed(Box<Dense<Field>>),
+    Expiring(Box<Expiring>),
+}
+
+/// A hash with deadlines.
+#[derive(Debug, Clone)]
+struct Expiring {
+    fields: Dense<Field>,
+    deadlines: FieldDeadlines,
+    /// The time under which the partition has listed the hash, Unix milliseconds or [`NEVER`].
+    scheduled: u64,
 }
 
 /// The length of the name, the name and the value, in one allocation.
@@ -65,6 +85,7 @@ impl Hash {
         match &self.repr {
             Repr::Packed(packed) => packed.len() / 2,
             Repr::Indexed(dense) => dense.len(),
+            Repr::Expiring(expiring) => expiring.fields.len(),
         }
     }
 
@@ -82,7 +103,7 @@ impl Hash {
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Packed(_) => "listpack",
-            Repr::Indexed(_) => "hashtable",
+            Repr::Indexed(_) | Repr::Expiring(_) => "hashtable",
         }
     }
 
@@ -91,6 +112,9 @@ impl Hash {
         match &self.repr {
             Repr::Packed(packed) => packed.memory_bytes(),
             Repr::Indexed(dense) => size_of::<Dense<Field>>() + dense.memory_bytes(),
+            Repr::Expiring(expiring) => {
+                size_of::<Expiring>() + expiring.fields.memory_bytes() + expiring.deadlines.memory_bytes()
+            }
         }
     }
 
@@ -102,10 +126,11 @@ impl Hash {
                 packed.entry(behind).map(|(value, _)| value)
             }
             Repr::Indexed(dense) => dense.get(name).map(|field| field.parts().1),
+            Repr::Expiring(expiring) => expiring.fields.get(name).map(|field| field.parts().1),
         }
     }
 
-    /// Sets a field. Returns true if it is new.
+    /// Sets a field, which loses its deadline. Returns true if it is new.
     pub fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
         if let Repr::Packed(packed) = &mut self.repr {
             if name.len() > HASH_PACKED_BYTES_MAX || value.len() > HASH_PACKED_BYTES_MAX {
@@ -123,11 +148,18 @@ impl Hash {
                 self.index();
             }
         }
-        let Repr::Indexed(dense) = &mut self.repr else { return false };
+        let (dense, deadlines) = match &mut self.repr {
+            Repr::Packed(_) => return false,
+            Repr::Indexed(dense) => (&mut **dense, None),
+            Repr::Expiring(expiring) => (&mut expiring.fields, Some(&mut expiring.deadlines)),
+        };
         let field = Field::new(name, value);
         match dense.find(name) {
             Some(at) => {
                 dense.replace(at, field);
+                if let Some(deadlines) = deadlines {
+                    deadlines.set(at, NEVER);
+                }
                 false
             }
             None => {
@@ -148,7 +180,82 @@ impl Hash {
                 None => false,
             },
             Repr::Indexed(dense) => dense.remove(name).is_some(),
+            Repr::Expiring(expiring) => {
+                let Some(removed) = expiring.fields.remove(name) else { return false };
+                expiring.deadlines.swap_remove(removed.at, expiring.fields.len());
+                true
+            }
         }
+    }
+
+    /// Returns the deadline of a field, Unix milliseconds. It is [`NEVER`] for a field without one, and for a
+    /// missing field.
+    pub fn deadline(&self, name: &[u8]) -> u64 {
+        let Repr::Expiring(expiring) = &self.repr else { return NEVER };
+        expiring.fields.find(name).map_or(NEVER, |at| expiring.deadlines.get(at))
+    }
+
+    /// Sets the deadline of a field; [`NEVER`] removes it. Returns false if the field does not exist.
+    pub fn set_deadline(&mut self, name: &[u8], deadline: u64) -> bool {
+        if !matches!(self.repr, Repr::Expiring(_)) {
+            let exists = self.get(name).is_some();
+            if !exists || deadline == NEVER {
+                return exists;
+            }
+            let (fields, deadlines) = (self.take_fields(), FieldDeadlines::default());
+            self.repr = Repr::Expiring(Box::new(Expiring { fields, deadlines, scheduled: NEVER }));
+        }
+        let Repr::Expiring(expiring) = &mut self.repr else { return false };
+        expiring.fields.find(name).map(|at| expiring.deadlines.set(at, deadline)).is_some()
+    }
+
+    /// Returns the earliest deadline of a field, or [`NEVER`] if no field has one.
+    #[inline]
+    pub fn earliest_deadline(&self) -> u64 {
+        if let Repr::Expiring(expiring) = &self.repr { expiring.deadlines.earliest() } else { NEVER }
+    }
+
+    /// Returns the latest deadline of a field, or [`NEVER`] if some field has none.
+    pub fn latest_deadline(&self) -> u64 {
+        match &self.repr {
+            Repr::Expiring(expiring) if expiring.deadlines.len() == self.len() => expiring.deadlines.latest(),
+            _ => NEVER,
+        }
+    }
+
+    /// Returns the indices of the fields whose deadline is before `now_ms`, the earliest first.
+    pub fn overdue(&self, now_ms: u64) -> impl Iterator<Item = usize> {
+        let deadlines =
+            if let Repr::Expiring(expiring) = &self.repr { Some(&expiring.deadlines) } else { None };
+        deadlines.into_iter().flat_map(move |deadlines| deadlines.overdue(now_ms))
+    }
+
+    /// Removes up to `limit` fields whose deadline is before `now_ms`. Returns their names.
+    pub fn remove_overdue(&mut self, now_ms: u64, limit: usize) -> Vec<Vec<u8>> {
+        let fields = self.overdue(now_ms).take(limit).filter_map(|index| self.at(index));
+        let mut names: Vec<_> = fields.map(|(name, _)| name.to_vec()).collect();
+        names.retain(|name| self.remove(name));
+        names
+    }
+
+    /// Returns the time under which the partition has listed the hash, or [`NEVER`].
+    #[inline]
+    pub(in crate::keyspace) fn scheduled(&self) -> u64 {
+        if let Repr::Expiring(expiring) = &self.repr { expiring.scheduled } else { NEVER }
+    }
+
+    /// Sets [`Hash::scheduled`] to the earliest deadline, but at least to `not_before`. Returns the old and
+    /// the new time if the hash has deadlines, or has just lost the last one. Then it takes the plain form
+    /// again.
+    #[inline]
+    pub(in crate::keyspace) fn reschedule(&mut self, not_before: u64) -> Option<(u64, u64)> {
+        let Repr::Expiring(expiring) = &mut self.repr else { return None };
+        let new = expiring.deadlines.earliest().max(not_before);
+        let old = std::mem::replace(&mut expiring.scheduled, new);
+        if new == NEVER {
+            self.index();
+        }
+        Some((old, new))
     }
 
     /// Returns fields and values, in the same order on every node.
@@ -157,6 +264,7 @@ impl Hash {
             source: match &self.repr {
                 Repr::Packed(packed) => Source::Packed(packed.iter()),
                 Repr::Indexed(dense) => Source::Indexed(dense.as_slice().iter()),
+                Repr::Expiring(expiring) => Source::Indexed(expiring.fields.as_slice().iter()),
             },
         }
     }
@@ -170,31 +278,42 @@ impl Hash {
                 packed.entry(behind).map(|(value, _)| (name, value))
             }
             Repr::Indexed(dense) => dense.at(index).map(Field::parts),
+            Repr::Expiring(expiring) => expiring.fields.at(index).map(Field::parts),
         }
     }
 
     /// Calls `visit` for some fields, from `cursor` on. Cursor 0 begins a scan. Returns the next cursor, or 0
     /// at the end. A small hash is visited in one call.
     pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(&[u8], &[u8])) -> u64 {
-        match &self.repr {
+        let dense = match &self.repr {
             Repr::Packed(_) => {
                 self.iter().for_each(|(name, value)| visit(name, value));
-                0
+                return 0;
             }
-            Repr::Indexed(dense) => dense.scan(cursor, count, |field| {
-                let (name, value) = field.parts();
-                visit(name, value);
-            }),
-        }
+            Repr::Indexed(dense) => &**dense,
+            Repr::Expiring(expiring) => &expiring.fields,
+        };
+        dense.scan(cursor, count, |field| {
+            let (name, value) = field.parts();
+            visit(name, value);
+        })
     }
 
-    /// Appends the encoded hash: version, count, then name and value of each field.
+    /// Appends the encoded hash: version, count, then name and value of each field. A hash with deadlines has
+    /// a byte before this, and its deadlines behind it.
     pub fn encode(&self, out: &mut Vec<u8>) {
+        let has_deadlines = self.earliest_deadline() != NEVER;
+        if has_deadlines {
+            out.push(WITH_DEADLINES);
+        }
         out.push(codec::VERSION);
         put_varint(out, self.len() as u64);
         for (name, value) in self.iter() {
             put_bytes(out, name);
             put_bytes(out, value);
+        }
+        if let (true, Repr::Expiring(expiring)) = (has_deadlines, &self.repr) {
+            (0..self.len()).for_each(|at| put_varint(out, expiring.deadlines.get(at).wrapping_add(1)));
         }
     }
 
@@ -205,7 +324,8 @@ impl Hash {
     /// [`DecodeError`] if the bytes have another version, end too early or go on after the value, or if a
     /// field is repeated.
     pub fn decode(bytes: &[u8]) -> Result<Hash, DecodeError> {
-        let mut reader = Reader::open(bytes)?;
+        let with_deadlines = bytes.strip_prefix(&[WITH_DEADLINES]);
+        let mut reader = Reader::open(with_deadlines.unwrap_or(bytes))?;
         let count = reader.count(2)?;
         let mut hash = Hash::new();
         if count > HASH_PACKED_ENTRIES_MAX {
@@ -216,14 +336,34 @@ impl Hash {
                 return Err(DecodeError::Damaged("a field of a hash stands twice"));
             }
         }
+        if with_deadlines.is_some() {
+            let mut deadlines = FieldDeadlines::default();
+            for at in 0..count {
+                deadlines.set(at, reader.varint()?.wrapping_sub(1));
+            }
+            let fields = hash.take_fields();
+            hash.repr = Repr::Expiring(Box::new(Expiring { fields, deadlines, scheduled: NEVER }));
+        }
         reader.finish()?;
         Ok(hash)
     }
 
     fn index(&mut self) {
-        let mut dense = Dense::with_capacity(self.len() + 1);
-        self.iter().for_each(|(name, value)| dense.push(Field::new(name, value)));
-        self.repr = Repr::Indexed(Box::new(dense));
+        self.repr = Repr::Indexed(Box::new(self.take_fields()));
+    }
+
+    /// Takes all fields, with an index and without their deadlines.
+    fn take_fields(&mut self) -> Dense<Field> {
+        let old = std::mem::take(self);
+        match old.repr {
+            Repr::Indexed(dense) => *dense,
+            Repr::Expiring(expiring) => expiring.fields,
+            Repr::Packed(_) => {
+                let mut dense = Dense::with_capacity(old.len() + 1);
+                old.iter().for_each(|(name, value)| dense.push(Field::new(name, value)));
+                dense
+            }
+        }
     }
 }
 
@@ -310,10 +450,39 @@ mod tests {
         }
 
         #[test]
+        fn deadlines_stay_with_their_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
+            let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
+            for (step, n, time) in steps {
+                match step {
+                    0 | 1 => prop_assert_eq!(hash.set(&name(n), b"v"), model.insert(name(n), NEVER).is_none()),
+                    2 => prop_assert_eq!(hash.remove(&name(n)), model.remove(&name(n)).is_some()),
+                    3 | 4 => {
+                        let exists = model.get_mut(&name(n)).map(|deadline| *deadline = time).is_some();
+                        prop_assert_eq!(hash.set_deadline(&name(n), time), exists);
+                    }
+                    _ => {
+                        let mut bytes = vec![];
+                        hash.encode(&mut bytes);
+                        hash = Hash::decode(&bytes).unwrap();
+                        hash.remove_overdue(time / 4, usize::MAX);
+                        model.retain(|_, deadline| *deadline >= time / 4);
+                    }
+                }
+                let found: BTreeMap<_, _> = hash.iter().map(|(name, _)| (name.to_vec(), hash.deadline(name))).collect();
+                prop_assert_eq!(&found, &model);
+                let live = super::super::LiveHash::new(&hash, time);
+                prop_assert_eq!(live.len(), model.values().filter(|deadline| **deadline >= time).count());
+                prop_assert!(live.pick(&(0..live.len()).collect::<Vec<_>>()).eq(live.iter()));
+            }
+        }
+
+        #[test]
         fn hostile_bytes_are_refused_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = Hash::decode(&bytes);
-            bytes.insert(0, codec::VERSION);
-            let _ = Hash::decode(&bytes);
+            for first in [codec::VERSION, WITH_DEADLINES] {
+                bytes.insert(0, first);
+                let _ = Hash::decode(&bytes);
+            }
         }
     }
 

@@ -8,14 +8,17 @@
 //! - [`hash`], [`list`], [`set`], [`sorted_set`], [`stream`]: the types.
 //! - [`packed`], [`int_set`]: small values, in one allocation.
 //! - [`dense`]: large values, found by key.
+//! - `field_deadlines`: when fields of a hash expire; [`live_hash`]: a hash without its overdue fields.
 //! - [`codec`]: encoding in base files; [`heap`]: real sizes of allocations.
 
 pub mod codec;
 pub mod dense;
+mod field_deadlines;
 pub mod hash;
 pub mod heap;
 pub mod int_set;
 pub mod list;
+pub mod live_hash;
 pub mod packed;
 pub mod set;
 pub mod sorted_set;
@@ -23,6 +26,7 @@ pub mod stream;
 
 pub use hash::Hash;
 pub use list::List;
+pub use live_hash::LiveHash;
 pub use set::Set;
 pub use sorted_set::SortedSet;
 pub use stream::Stream;

@@ -16,10 +16,14 @@
 //! - `@n`: a count. `@c`: a positive or negative count.
 //! - `@b`: a limit for scores. `@e`: a limit for members. `@r`: a limit for ids.
 //! - `@id`: an id of a stream. `@t`: a short time to wait.
+//! - `@places`: a key with places. `@point`: two coordinates. `@place`: those and a member. `@far`: a length
+//!   with its unit.
 //! - `@fv*520`: 520 pairs.
 
 pub(crate) mod collections;
+pub(crate) mod geo;
 pub(crate) mod strings;
+pub(crate) mod valkey;
 
 use shared::rt::rng::Rng;
 use shared::rt::time::now_ms;
@@ -112,7 +116,9 @@ impl Generator {
         if self.rng.below(MANGLED) == 0 {
             self.mangle(&mut words);
         }
-        words
+        // Redis 7.0 refuses a start without an end, which Valkey and our node take.
+        let is_newer = words[0] == b"bitcount" && words.len() == 3;
+        if is_newer { self.command() } else { words }
     }
 
     fn token(&mut self, token: &str, words: &mut Vec<Vec<u8>>) {
@@ -156,6 +162,21 @@ impl Generator {
             "fv" => {
                 self.token("f", words);
                 return self.token("v", words);
+            }
+            "places" => format!("places{}", self.below(4)),
+            "point" => {
+                words.push(format!("{}", self.below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
+                format!("{}", self.below(1_200_000) as f64 / 1e5 + 40.0)
+            }
+            "place" => {
+                self.token("point", words);
+                return self.token("m", words);
+            }
+            "far" => {
+                let (unit, most) =
+                    [("km", 900), ("mi", 500), ("M", 300_000), ("ft", 2_000_000)][self.below(4)];
+                words.push(self.below(most).to_string().into_bytes());
+                unit.to_owned()
             }
             "dm" => {
                 self.token("d", words);

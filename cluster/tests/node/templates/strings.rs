@@ -12,7 +12,7 @@ setrange @k @i @w | setrange @k 0 | incr @k | decr @k | incrby @k @i | decrby @k
 decrby @k -9223372036854775808 | incrbyfloat @g @d | incrbyfloat @g @d | set @g @w | get @g | pttl @g | incr @o | lcs @q @q | lcs @q @q len | lcs @q @q idx
 lcs @q @q idx minmatchlen @n withmatchlen | lcs @q @q idx withmatchlen | lcs @q @q len idx | lcs @q @o | lcs @q @q minmatchlen
 setbit @k @n 1 | setbit @k @n 0 | setbit @k @i 1 | setbit @k @n @n | getbit @k @n | getbit @k @i | bitcount @k | bitcount @k @i @i
-bitcount @k @i @i bit | bitcount @k @i @i byte | bitcount @k @i | bitcount @k @i @i foo | bitpos @k 1 | bitpos @k 0 | bitpos @k @n
+bitcount @k @i @i bit | bitcount @k @i @i byte | bitcount @k @i @i foo | bitpos @k 1 | bitpos @k 0 | bitpos @k @n
 bitpos @k 1 @i | bitpos @k 0 @i @i | bitpos @k 1 @i @i bit | bitpos @k 0 @i @i byte | bitpos @k 0 @i @i foo
 bitop and @k @k @k | bitop or @k @q @k @k | bitop xor @k @k @o | bitop not @k @k | bitop not @k @k @k | bitop foo @k @k
 bitfield @k get u8 @n | bitfield @k get @wide @n get @wide @nth | bitfield @k set @wide @n @much | bitfield @k set u8 @nth @much get i16 @n

@@ -233,6 +233,7 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "migrate_cached_sockets" => node.targets.kept(),
         "expire_cycle_cpu_milliseconds" => counted(Counter::ExpiryMicros) / 1_000,
         "expired_keys" => lookups.expired,
+        "expired_fields" => lookups.expired_fields,
         "evicted_keys" => evicted,
         "keyspace_hits" => lookups.hits,
         "keyspace_misses" => lookups.misses,

@@ -1,12 +1,20 @@
 //! Commands on hashes.
+//!
+//! # Layout
+//!
+//! - `expire`: deadlines of fields; `field_list`: the argument `FIELDS`.
+
+mod expire;
+mod field_list;
 
 use super::collection::{Sample, ScanOptions, cursor, random_index, room, scan_nothing, scan_reply};
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, Group, KeyContext, KeysCommand, Reply};
-use crate::keyspace::value::Hash;
+use crate::keyspace::entry::NEVER;
 use crate::keyspace::value::packed::Packed;
+use crate::keyspace::value::{Hash, LiveHash};
 
 type Done = Result<(), CommandError>;
 
@@ -31,6 +39,18 @@ pub const COMMANDS: &[KeysCommand] = &[
     HASH.row("hincrbyfloat", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.6.0", "Adds a float to a field's value.", hincrbyfloat),
     HASH.row("hscan", -3, READ, ONE_KEY, "2.8.0", "Walks over the fields of a hash.", hscan),
     HASH.row("hrandfield", -2, READ, ONE_KEY, "6.2.0", "Returns random fields of a hash.", hrandfield),
+    HASH.row("hgetdel", -5, WRITE | FAST, ONE_KEY, "9.1.0", "Removes fields of a hash and returns their values.", hgetdel),
+    HASH.row("hgetex", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Returns the values of fields and sets when they expire.", expire::hgetex),
+    HASH.row("hsetex", -6, WRITE | DENY_OOM | FAST, ONE_KEY, "9.0.0", "Sets fields of a hash, and when they expire.", expire::hsetex),
+    HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire after so many seconds.", expire::hexpire),
+    HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire after so many milliseconds.", expire::hpexpire),
+    HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire at a Unix time in seconds.", expire::hexpireat),
+    HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire at a Unix time in milliseconds.", expire::hpexpireat),
+    HASH.row("hpersist", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire no more.", expire::hpersist),
+    HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the seconds until fields expire.", expire::httl),
+    HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the milliseconds until fields expire.", expire::hpttl),
+    HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns when fields expire, as Unix times in seconds.", expire::hexpiretime),
+    HASH.row("hpexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns when fields expire, as Unix times in milliseconds.", expire::hpexpiretime),
 ];
 
 fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Result<usize, CommandError> {
@@ -68,21 +88,21 @@ fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     reply.bulk_or_null(hash.and_then(|hash| hash.get(args.at(2))));
     Ok(())
 }
 
 fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|name| reply.bulk_or_null(hash.and_then(|hash| hash.get(name))));
     Ok(())
 }
 
 fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
-    reply.map(hash.map_or(0, Hash::len));
+    let hash = context.hash(args.at(1))?;
+    reply.map(hash.map_or(0, LiveHash::len));
     for (name, value) in hash.iter().flat_map(|hash| hash.iter()) {
         reply.bulk(name);
         reply.bulk(value);
@@ -91,15 +111,15 @@ fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn hkeys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
-    reply.array(hash.map_or(0, Hash::len));
+    let hash = context.hash(args.at(1))?;
+    reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(name, _)| reply.bulk(name));
     Ok(())
 }
 
 fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
-    reply.array(hash.map_or(0, Hash::len));
+    let hash = context.hash(args.at(1))?;
+    reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(_, value)| reply.bulk(value));
     Ok(())
 }
@@ -116,26 +136,42 @@ fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     Ok(())
 }
 
+/// `HGETDEL key FIELDS count field…`
+fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let fields = field_list::plain(&args, field_list::WRONG_COUNT)?;
+    let mut hash = context.find_mut::<Hash>(args.at(1))?;
+    let mut removed = false;
+    reply.array(fields.len());
+    for name in fields.map(|at| args.at(at)) {
+        reply.bulk_or_null(hash.as_deref().and_then(|hash| hash.get(name)));
+        removed |= hash.as_deref_mut().is_some_and(|hash| hash.remove(name));
+    }
+    if removed {
+        context.changed(args.at(1));
+    }
+    Ok(())
+}
+
 fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    reply.count(context.find(args.at(1))?.map_or(0, Hash::len));
+    reply.count(context.hash(args.at(1))?.map_or(0, LiveHash::len));
     Ok(())
 }
 
 fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     reply.count(hash.and_then(|hash| hash.get(args.at(2))).map_or(0, <[u8]>::len));
     Ok(())
 }
 
 fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     reply.flag(hash.is_some_and(|hash| hash.get(args.at(2)).is_some()));
     Ok(())
 }
 
 fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
     let increment = args.int(3)?;
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     let old = match hash.and_then(|hash| hash.get(args.at(2))) {
         Some(value) => {
             super::args::parse_int(value).ok_or(CommandError::text("ERR hash value is not an integer"))?
@@ -154,37 +190,46 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     if !increment.is_finite() {
         return Err(CommandError::text("ERR value is NaN or Infinity"));
     }
-    let hash: Option<&Hash> = context.find(args.at(1))?;
+    let hash = context.hash(args.at(1))?;
     let old = LongDouble::parse(hash.and_then(|hash| hash.get(args.at(2))).unwrap_or(b"0"));
     let old = old.ok_or(CommandError::text("ERR hash value is not a float"))?;
     let new = old.sum(increment).ok_or(CommandError::text("ERR increment would produce NaN or Infinity"))?;
-    set_one(context, args, new.as_bytes())?;
-    context.effect(&[b"HSET", args.at(1), args.at(2), new.as_bytes()]);
+    if set_one(context, args, new.as_bytes())? == NEVER {
+        context.effect(&[b"HSET", args.at(1), args.at(2), new.as_bytes()]);
+    } else {
+        context.effect(&[b"HSETEX", args.at(1), b"KEEPTTL", b"FIELDS", b"1", args.at(2), new.as_bytes()]);
+    }
     reply.bulk(new.as_bytes());
     Ok(())
 }
 
-/// Sets the field that argument 2 names.
-fn set_one(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Done {
+/// Sets the field that argument 2 names. It keeps its deadline, which is returned.
+fn set_one(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
     room(hash.len(), 1)?;
+    let deadline = hash.deadline(args.at(2));
     hash.set(args.at(2), value);
+    if deadline != NEVER {
+        hash.set_deadline(args.at(2), deadline);
+    }
     context.changed(args.at(1));
-    Ok(())
+    Ok(deadline)
 }
 
 fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
     let cursor = cursor(args, 2)?;
-    let Some(hash) = context.find::<Hash>(args.at(1))? else {
+    let Some(hash) = context.hash(args.at(1))? else {
         scan_nothing(reply);
         return Ok(());
     };
-    let options = ScanOptions::parse(args, 3)?;
+    let options = ScanOptions::parse(args, 3, Some("novalues"))?;
     let mut found = Packed::new();
     let next = hash.scan(cursor, options.count, |name, value| {
         if options.takes(name) {
             found.push_back(name);
-            found.push_back(value);
+            if !options.only_names {
+                found.push_back(value);
+            }
         }
     });
     scan_reply(reply, next, &found);
@@ -193,9 +238,9 @@ fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
 
 fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
     if args.len() == 2 {
-        let hash: Option<&Hash> = context.find(args.at(1))?;
+        let hash = context.hash(args.at(1))?;
         let index = hash.and_then(|hash| random_index(hash.len()));
-        let field = hash.zip(index).and_then(|(hash, index)| hash.at(index));
+        let field = hash.zip(index).and_then(|(hash, index)| hash.pick(&[index]).next());
         reply.bulk_or_null(field.map(|(name, _)| name));
         return Ok(());
     }
@@ -204,18 +249,14 @@ fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     if args.len() > 4 || (args.len() == 4 && !with_values) {
         return Err(CommandError::Syntax);
     }
-    let Some(hash) = context.find::<Hash>(args.at(1))? else {
+    let Some(hash) = context.hash(args.at(1))? else {
         reply.array(0);
         return Ok(());
     };
     let indices = sample.indices(hash.len())?;
     let pairs = with_values && reply.resp3();
     reply.array(if with_values && !pairs { indices.len() * 2 } else { indices.len() });
-    // A packed hash is read once from front to back, an indexed one at each index.
-    let all: Option<Vec<_>> = hash.is_packed().then(|| hash.iter().collect());
-    for index in indices {
-        let field = all.as_ref().map_or_else(|| hash.at(index), |all| all.get(index).copied());
-        let Some((name, value)) = field else { continue };
+    for (name, value) in hash.pick(&indices) {
         if pairs {
             reply.array(2);
         }

@@ -1,0 +1,321 @@
+//! Searches for places: GEOSEARCH, GEOSEARCHSTORE, and the older GEORADIUS commands.
+
+use shared::resp::double;
+
+use super::area::{Area, Shape, centre_of};
+use super::point::Point;
+use super::{Done, place, point, reply_distance, reply_point, unit};
+use crate::command::{Args, CommandError, KeyContext, Reply, sorted_set};
+use crate::keyspace::value::SortedSet;
+use crate::keyspace::value::sorted_set::Entry;
+use crate::keyspace::value::sorted_set::range::ScoreRange;
+
+/// Most members in one `ZADD` of the log. A request may not have any number of arguments.
+const MEMBERS_PER_EFFECT: usize = 512;
+
+/// The form of a command, which decides about its arguments.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Search,
+    SearchStore,
+    Radius { by_member: bool, may_store: bool },
+}
+
+/// The option that gave the centre.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Member,
+    Point,
+    Polygon,
+}
+
+/// A search with its options.
+#[derive(Default)]
+struct Query<'a> {
+    origin: Option<Origin>,
+    centre: Point,
+    shape: Option<Shape>,
+    /// Length of the unit of distances, metres.
+    unit_m: f64,
+    /// True for `DESC`, false for `ASC`.
+    descending: Option<bool>,
+    count: Option<usize>,
+    /// True if the search ends when it has found `count` members, which need not be the nearest ones.
+    any: bool,
+    with_distance: bool,
+    with_hash: bool,
+    with_point: bool,
+    destination: Option<&'a [u8]>,
+    /// True if the stored scores are distances.
+    stores_distances: bool,
+}
+
+pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    search(context, args, reply, Form::Search)
+}
+
+pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    search(context, args, reply, Form::SearchStore)
+}
+
+pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    search(context, args, reply, Form::Radius { by_member: false, may_store: true })
+}
+
+pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    search(context, args, reply, Form::Radius { by_member: false, may_store: false })
+}
+
+pub(super) fn georadiusbymember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    search(context, args, reply, Form::Radius { by_member: true, may_store: true })
+}
+
+pub(super) fn georadiusbymember_ro(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> Done {
+    search(context, args, reply, Form::Radius { by_member: true, may_store: false })
+}
+
+/// Finds the keys of a GEORADIUS command whose options begin at `first`. Only the last destination counts.
+pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) {
+    found(1);
+    let (mut indices, mut destination) = (first..args.len(), None);
+    while let Some(at) = indices.next() {
+        if args.is(at, "store") || args.is(at, "storedist") {
+            destination = indices.next().or(destination);
+        }
+    }
+    destination.into_iter().for_each(found);
+}
+
+fn search(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, form: Form) -> Done {
+    context.reads(true);
+    let set = context.find::<SortedSet>(args.at(if form == Form::SearchStore { 2 } else { 1 }))?;
+    let mut query = Query::parse(&args, form, set)?;
+    let area = query.shape.take().map(|shape| Area { centre: query.centre, shape });
+    let found = set.zip(area).map(|(set, area)| query.run(set, &area)).unwrap_or_default();
+    let Some(key) = query.destination else {
+        query.answer(&found, reply);
+        return Ok(());
+    };
+    let mut members = SortedSet::new();
+    for (entry, distance) in found {
+        members.insert(entry.member, if query.stores_distances { distance } else { entry.score });
+    }
+    context.reads(false);
+    if !members.is_empty() || context.peek(key).is_some() {
+        log(context, key, &members);
+    }
+    sorted_set::range::store(context, key, members, reply);
+    Ok(())
+}
+
+/// Logs that a key has exactly these members.
+fn log(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
+    context.effect(&[b"DEL", key]);
+    let scored: Vec<_> = members.iter().map(|entry| (double::text(entry.score), entry.member)).collect();
+    for some in scored.chunks(MEMBERS_PER_EFFECT) {
+        let mut words: Vec<&[u8]> = vec![b"ZADD", key];
+        words.extend(some.iter().flat_map(|(score, member)| [score.as_bytes(), *member]));
+        context.effect(&words);
+    }
+}
+
+impl<'a> Query<'a> {
+    /// Parses a request. `set` has the member that may be the centre.
+    fn parse(args: &Args<'a>, form: Form, set: Option<&SortedSet>) -> Result<Query<'a>, CommandError> {
+        let mut query = Query { unit_m: 1.0, ..Query::default() };
+        let mut at = match form {
+            Form::Search => 2,
+            Form::SearchStore => {
+                query.destination = Some(args.at(1));
+                3
+            }
+            // Without the key, the member and the radius are not checked.
+            Form::Radius { by_member: true, .. } if set.is_none() => 5,
+            Form::Radius { by_member: true, .. } => {
+                query.centre = member(set, args.at(2))?;
+                query.circle(args, 3)?;
+                5
+            }
+            Form::Radius { by_member: false, .. } => {
+                query.centre = point(args, 2)?;
+                query.circle(args, 4)?;
+                6
+            }
+        };
+        while at < args.len() {
+            at += 1 + query.option(args, at, form, set)?;
+        }
+        query.check(args, form)?;
+        Ok(query)
+    }
+
+    /// Parses the option at `at`. Returns the number of its arguments.
+    fn option(
+        &mut self,
+        args: &Args<'a>,
+        at: usize,
+        form: Form,
+        set: Option<&SortedSet>,
+    ) -> Result<usize, CommandError> {
+        let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
+        let may_store = matches!(form, Form::Radius { may_store: true, .. });
+        match () {
+            () if is("withdist", 0) => self.with_distance = true,
+            () if is("withhash", 0) => self.with_hash = true,
+            () if is("withcoord", 0) => self.with_point = true,
+            () if is("any", 0) => self.any = true,
+            () if is("asc", 0) || is("desc", 0) => self.descending = Some(is("desc", 0)),
+            () if is("storedist", 0) && form == Form::SearchStore => self.stores_distances = true,
+            () if is("count", 1) => {
+                let count = usize::try_from(args.int(at + 1)?).ok().filter(|count| *count > 0);
+                self.count = Some(count.ok_or(CommandError::text("ERR COUNT must be > 0"))?);
+                return Ok(1);
+            }
+            () if may_store && (is("store", 1) || is("storedist", 1)) => {
+                (self.destination, self.stores_distances) = (Some(args.at(at + 1)), is("storedist", 1));
+                return Ok(1);
+            }
+            () if matches!(form, Form::Radius { .. }) => return Err(CommandError::Syntax),
+            () => return self.area_option(args, at, set),
+        }
+        Ok(0)
+    }
+
+    /// Parses an option that gives the centre or the shape. It may replace only one of its own kind.
+    fn area_option(
+        &mut self,
+        args: &Args<'_>,
+        at: usize,
+        set: Option<&SortedSet>,
+    ) -> Result<usize, CommandError> {
+        let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
+        match (self.origin, &self.shape) {
+            (None | Some(Origin::Member), _) if is("frommember", 1) => {
+                (self.origin, self.centre) = (Some(Origin::Member), member(set, args.at(at + 1))?);
+                Ok(1)
+            }
+            (None | Some(Origin::Point), _) if is("fromlonlat", 2) => {
+                (self.origin, self.centre) = (Some(Origin::Point), point(args, at + 1)?);
+                Ok(2)
+            }
+            (_, None | Some(Shape::Circle { .. })) if is("byradius", 2) => {
+                self.circle(args, at + 1).map(|()| 2)
+            }
+            (_, None | Some(Shape::Box { .. })) if is("bybox", 3) => self.rectangle(args, at + 1).map(|()| 3),
+            (None, None) | (Some(Origin::Polygon), _) if is("bypolygon", 2) => self.polygon(args, at + 1),
+            _ => Err(CommandError::Syntax),
+        }
+    }
+
+    /// Parses `radius unit`.
+    fn circle(&mut self, args: &Args<'_>, at: usize) -> Done {
+        let radius = args.float(at).map_err(|_| CommandError::text("ERR need numeric radius"))?;
+        if radius < 0.0 {
+            return Err(CommandError::text("ERR radius cannot be negative"));
+        }
+        self.unit_m = unit(args, at + 1)?;
+        self.shape = Some(Shape::Circle { radius: radius * self.unit_m });
+        Ok(())
+    }
+
+    /// Parses `width height unit`.
+    fn rectangle(&mut self, args: &Args<'_>, at: usize) -> Done {
+        let width = args.float(at).map_err(|_| CommandError::text("ERR need numeric width"))?;
+        let height = args.float(at + 1).map_err(|_| CommandError::text("ERR need numeric height"))?;
+        if width < 0.0 || height < 0.0 {
+            return Err(CommandError::text("ERR height or width cannot be negative"));
+        }
+        self.unit_m = unit(args, at + 2)?;
+        let [half_width, half_height] = [width, height].map(|length| length * self.unit_m / 2.0);
+        self.shape = Some(Shape::Box { half_width, half_height });
+        Ok(())
+    }
+
+    /// Parses `count longitude latitude…`. Returns the number of these arguments.
+    fn polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize, CommandError> {
+        let count = args.int(at).map_err(|_| CommandError::text("ERR invalid number of vertices"))?;
+        let count =
+            usize::try_from(count).ok().filter(|count| (3..=(args.len() - at - 1) / 2).contains(count));
+        let count =
+            count.ok_or(CommandError::text("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"))?;
+        let corners =
+            (0..count).map(|corner| point(args, at + 1 + 2 * corner)).collect::<Result<Vec<_>, _>>()?;
+        (self.origin, self.centre) = (Some(Origin::Polygon), centre_of(&corners));
+        self.shape = Some(Shape::Polygon(corners));
+        Ok(1 + 2 * count)
+    }
+
+    fn check(&self, args: &Args<'_>, form: Form) -> Done {
+        let is_radius = matches!(form, Form::Radius { .. });
+        let name = String::from_utf8_lossy(args.at(0));
+        Err(CommandError::owned(match () {
+            () if self.destination.is_some() && self.details() > 0 => {
+                let what = if is_radius { "STORE option in GEORADIUS" } else { "GEOSEARCHSTORE" };
+                format!("ERR {what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
+            }
+            () if !is_radius && self.origin.is_none() => {
+                format!("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}")
+            }
+            () if !is_radius && self.shape.is_none() => {
+                format!("ERR exactly one of BYRADIUS and BYBOX can be specified for {name}")
+            }
+            () if self.any && self.count.is_none() => "ERR the ANY argument requires COUNT argument".into(),
+            () => return Ok(()),
+        }))
+    }
+
+    /// Returns the number of things that the reply tells about each member.
+    fn details(&self) -> usize {
+        usize::from(self.with_distance) + usize::from(self.with_hash) + usize::from(self.with_point)
+    }
+
+    /// Returns the wanted members in the area, with their distances in the unit of the query.
+    fn run<'s>(&self, set: &'s SortedSet, area: &Area) -> Vec<(Entry<'s>, f64)> {
+        let candidates = area.score_ranges().into_iter().flat_map(|scores| {
+            let (min, max) = (scores.start as f64, scores.end as f64);
+            set.ranks(ScoreRange { min, min_exclusive: false, max, max_exclusive: true }.ranks(set))
+        });
+        let inside = candidates.filter_map(|entry| {
+            Some((entry, area.distance_if_inside(Point::of_score(entry.score))? / self.unit_m))
+        });
+        let count = self.count.unwrap_or(usize::MAX);
+        let mut found: Vec<_> = inside.take(if self.any { count } else { usize::MAX }).collect();
+        // COUNT alone asks for the nearest members.
+        match self.descending.or((self.count.is_some() && !self.any).then_some(false)) {
+            Some(false) => found.sort_by(|a, b| a.1.total_cmp(&b.1)),
+            Some(true) => found.sort_by(|a, b| b.1.total_cmp(&a.1)),
+            None => {}
+        }
+        found.truncate(count);
+        found
+    }
+
+    fn answer(&self, found: &[(Entry<'_>, f64)], reply: &mut Reply<'_>) {
+        reply.array(found.len());
+        for (entry, distance) in found {
+            if self.details() > 0 {
+                reply.array(1 + self.details());
+            }
+            reply.bulk(entry.member);
+            if self.with_distance {
+                reply_distance(*distance, reply);
+            }
+            if self.with_hash {
+                reply.int(entry.score as i64);
+            }
+            if self.with_point {
+                reply_point(Point::of_score(entry.score), reply);
+            }
+        }
+    }
+}
+
+/// Returns the place of the member that is the centre. Without the key, any place will do.
+fn member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
+    let found = if set.is_some() { place(set, member) } else { Some(Point::default()) };
+    found.ok_or(CommandError::text("ERR could not decode requested zset member"))
+}

@@ -1,0 +1,36 @@
+//! `FIELDS count field…`, and the options around it.
+
+use std::ops::Range;
+
+use crate::command::{Args, CommandError};
+
+/// The error for a count that is not the number of fields.
+pub(super) const WRONG_COUNT: CommandError =
+    CommandError::text("ERR numfields should be greater than 0 and match the provided number of fields");
+
+/// Parses `key FIELDS count field…`. Returns the indices of the fields.
+pub(super) fn plain(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>, CommandError> {
+    if usize::try_from(args.int(3)?) != Ok(args.len() - 4) {
+        return Err(wrong_count);
+    }
+    if args.is(2, "fields") { Ok(4..args.len()) } else { Err(CommandError::Syntax) }
+}
+
+/// Parses `[option…] FIELDS count field… [option…]` from `first` on. Each field has `width` words. Returns
+/// their indices, and calls `options` for the indices before and behind them.
+///
+/// Valkey has no options behind the fields. Redis 8.8 has, and sends them to its replicas.
+pub(super) fn with_options(
+    args: &Args<'_>,
+    first: usize,
+    width: usize,
+    mut options: impl FnMut(Range<usize>) -> Result<(), CommandError>,
+) -> Result<Range<usize>, CommandError> {
+    let keyword = (first..args.len() - 1).find(|&at| args.is(at, "fields")).ok_or(WRONG_COUNT)?;
+    options(first..keyword)?;
+    let count = usize::try_from(args.int(keyword + 1)?).ok().filter(|count| *count > 0);
+    let end = count.and_then(|count| count.checked_mul(width)?.checked_add(keyword + 2));
+    let end = end.filter(|end| *end <= args.len()).ok_or(WRONG_COUNT)?;
+    options(end..args.len()).map_err(|_| WRONG_COUNT)?;
+    Ok(keyword + 2..end)
+}
