@@ -23,7 +23,7 @@ const BEFORE: &str = "FLUSHALL; HSET h a 1 b 2; HPEXPIREAT h 4000000000400 FIELD
 /// 9.1, or neither.
 const REPLIES: &str = "
 RV | HEXPIRE h 100 FIELDS 2 a no                          | *[:1, :-2]
-V  | HEXPIRE h 1000 FIELDS 1 a; HTTL h FIELDS 2 a no      | *[:1000, :-2]
+V  | MULTI; HEXPIRE h 1000 FIELDS 1 a; HTTL h FIELDS 2 a no; EXEC | *[*[:1], *[:1000, :-2]]
 RV | HEXPIRE h 100 NX FIELDS 2 a b                        | *[:1, :0]
 RV | HEXPIRE h 100 GT FIELDS 2 a b                        | *[:0, :0]
 V  | HEXPIRE h 100 XX LT FIELDS 2 a b                     | *[:0, :1]
@@ -60,7 +60,7 @@ RV | COMMAND GETKEYS MSETEX 2 s 1 t 2 NX                  | *[$s, $t]
 RV | HDEL h a; HSCAN h 0 NOVALUES                         | *[$0, *[$b]]
 V  | ZSCAN z 0 NOSCORES MATCH m*                          | *[$0, *[$m]]
 RV | ZRANK z m WITHSCORE                                  | *[:0, $1.5]
-RV | ZREVRANK z no WITHSCORE                              | *null
+RV | ZREVRANK z no WITHSCORE                              | *null[]
 V  | BITCOUNT s 1                                         | :5
 V  | GEOSEARCH g BYPOLYGON 3 0 0 10 0 5 10 ASC WITHDIST   | *[*[$p, $184851.9532], *[$q, $282806.4687]]
 V  | GEOSEARCH g BYPOLYGON 4 0 0 10 0 5 10                | -ERR GEOSEARCH BYPOLYGON must have
@@ -215,8 +215,9 @@ fn a_replica_hides_overdue_fields_and_removes_them_only_as_a_primary() {
     let mut primary = primary();
     let replica = replica_of(&primary);
     in_sync(&primary, &replica);
-    let lines = "HSETEX gone PX 1500 FIELDS 1 a 1; HSETEX h PX 1500 FIELDS 1 a 1; HSET h stays 1;
-        HSETEX h PX 1500 FIELDS 1 b 2; WAIT 1 0";
+    // The pause keeps the primary from removing anything, however late it is killed.
+    let lines = "MULTI; HSETEX gone PX 300 FIELDS 1 a 1; HSETEX h PX 300 FIELDS 1 a 1; HSET h stays 1;
+        HSETEX h PX 300 FIELDS 1 b 2; CLIENT PAUSE 600000 WRITE; EXEC; WAIT 1 0";
     assert_eq!(say_all(&mut primary.connect(), lines), ":1");
     primary.node.kill();
     let mut client = replica.connect();
