@@ -26,7 +26,7 @@
 //!   slot.
 //! - [`node`]: the state of a node: its role, replicas, clients, migrations and counters.
 //! - [`log`]: the log of effects. [`bus`]: the connections between nodes.
-//! - [`command`]: commands on keys. [`pubsub`]: channels and their subscribers.
+//! - [`command`]: commands on keys. [`pubsub`]: channels and their subscribers. [`acl`]: users.
 //! - [`engine`]: gossip, failover and transfers of slots. Pure.
 //! - [`config`]: settings as typed and as validated. [`keyspace`]: partitions, slot tables, entries, values,
 //!   expiry. [`topology`]: the members of the cluster and the owners of slots; `nodes.conf`.
@@ -36,6 +36,7 @@
 //! A request walks `server::connection` → `server::command::table` → `commit::route` → `commit` → a handler →
 //! the reply buffer.
 
+pub mod acl;
 pub mod bus;
 pub mod command;
 pub mod commit;

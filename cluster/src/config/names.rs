@@ -87,7 +87,6 @@ const ONE_ADDRESS: &str =
     "clients and nodes learn the same address: cluster-announce-ip, cluster-announce-hostname";
 const ONE_LOG_FORMAT: &str = "the event log has one format";
 const PLAIN_TCP: &str = "connections use plain TCP or a Unix socket";
-const ONE_USER: &str = "there is one user, default, whose password is requirepass";
 const OWN_LOG: &str = "the log has a format and file names of its own, in appenddirname";
 const OWN_THREADS: &str = "every thread reads, runs and answers the requests of its connections";
 const SAVES_AT_END: &str = "the node always writes its log to the end before it stops";
@@ -98,9 +97,9 @@ const TLS_SESSIONS: &str = "sessions are resumed from a small cache of a fixed s
 /// Every setting, sorted by name.
 #[rustfmt::skip]
 pub static ROWS: &[Row] = &[
-    Row("acl-pubsub-default", OneOf(&["resetchannels", "allchannels"]), "resetchannels", Live, Tuning(ONE_USER)),
-    Row("aclfile", Text, "", Start, Missing(ONE_USER)),
-    Row("acllog-max-len", Int(0, I32), "128", Live, Tuning("there is no ACL LOG: a refused AUTH is answered, not recorded")),
+    Row("acl-pubsub-default", OneOf(&["resetchannels", "allchannels"]), "resetchannels", Live, Works),
+    Row("aclfile", Text, "", Start, Works),
+    Row("acllog-max-len", Int(0, I32), "128", Live, Works),
     Row("active-defrag-cycle-max", Int(0, I32), "25", Live, Tuning(NO_DEFRAG)),
     Row("active-defrag-cycle-min", Int(0, I32), "1", Live, Tuning(NO_DEFRAG)),
     Row("active-defrag-cycle-us", Int(0, I32), "500", Live, Tuning(NO_DEFRAG)),

@@ -16,6 +16,8 @@ pub struct Settings {
     pub file: Option<PathBuf>,
     /// Warnings for the log: values that have no effect here, each with its position and the reason.
     pub notes: Vec<String>,
+    /// The directives `user`, which declare one user each.
+    pub users: Vec<Directive>,
 }
 
 /// Reason why the default of a setting stays, whatever the value.
@@ -39,7 +41,12 @@ pub enum SetError {
 
 impl Default for Settings {
     fn default() -> Settings {
-        Settings { texts: ROWS.iter().map(|row| row.2.to_owned()).collect(), file: None, notes: Vec::new() }
+        Settings {
+            texts: ROWS.iter().map(|row| row.2.to_owned()).collect(),
+            file: None,
+            notes: Vec::new(),
+            users: Vec::new(),
+        }
     }
 }
 
@@ -61,6 +68,10 @@ impl Settings {
     /// Applies a directive of the command line or a file. The error is the reason.
     pub(super) fn apply(&mut self, directive: &Directive) -> Result<(), String> {
         let Directive { name, words, location } = directive;
+        if name == "user" {
+            self.users.push(directive.clone());
+            return Ok(());
+        }
         let words: Vec<_> = words.iter().map(String::as_str).collect();
         if let Some(reason) = self.take(name, &words)? {
             self.notes.push(format!("{location}: '{name}' stays as it is: {reason}"));

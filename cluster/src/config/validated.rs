@@ -177,6 +177,12 @@ pub struct Config {
     pub cluster_announce_bus_port: u16,
     /// The password of the default user; empty for none.
     pub requirepass: String,
+    /// The file of the users, relative to `dir`.
+    pub aclfile: Option<PathBuf>,
+    /// True if a new user may use all channels.
+    pub acl_all_channels: bool,
+    /// Largest number of entries in ACL LOG.
+    pub acllog_len_max: usize,
     /// Most clients connected at a time.
     pub maxclients: usize,
     /// Worker threads; 0 means one for each core but one.
@@ -374,6 +380,9 @@ impl Config {
             cluster_announce_tls_port: port("cluster-announce-tls-port"),
             cluster_announce_bus_port: port("cluster-announce-bus-port"),
             requirepass: owned("requirepass"),
+            aclfile: Some(text("aclfile")).filter(|file| !file.is_empty()).map(PathBuf::from),
+            acl_all_channels: text("acl-pubsub-default") == "allchannels",
+            acllog_len_max: size("acllog-max-len"),
             maxclients: size("maxclients"),
             workers: size("io-threads"),
             logfile: owned("logfile"),

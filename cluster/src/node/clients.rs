@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use dashmap::DashMap;
 use parking_lot::Mutex;
@@ -10,7 +10,12 @@ use shared::rt::time::Instant;
 use tokio::sync::{oneshot, watch};
 
 use super::traffic::{ClientTraffic, Traffic};
+use crate::acl::user::{DEFAULT, User};
+use crate::pubsub::Subscriber;
 use crate::pubsub::outbox::Outbox;
+
+/// A test of the rights of a user.
+pub type UserTest = Box<dyn Fn(&User) -> bool + Send>;
 
 /// The facts about a client that other connections can see.
 pub struct Client {
@@ -28,6 +33,12 @@ pub struct Client {
     pub since_ms: u64,
     /// Time of its last request, Unix milliseconds.
     pub last_ms: AtomicU64,
+    /// The name of its user.
+    pub user: Mutex<Vec<u8>>,
+    /// Its subscriptions, so that they can be checked when its user changes.
+    pub subscriber: Mutex<Weak<Subscriber>>,
+    /// Set while a request of it waits, for the same reason: tells if a user may make that request.
+    pub may_wait: Mutex<Option<UserTest>>,
     /// CLIENT SETNAME.
     pub name: Mutex<String>,
     /// CLIENT SETINFO: name and version of its library.
@@ -158,6 +169,9 @@ impl Clients {
             encrypted,
             since_ms: now_ms,
             last_ms: AtomicU64::new(now_ms),
+            user: Mutex::new(DEFAULT.to_vec()),
+            subscriber: Mutex::default(),
+            may_wait: Mutex::default(),
             name: Mutex::default(),
             library: Mutex::default(),
             database: AtomicUsize::new(0),

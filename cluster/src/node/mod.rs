@@ -48,6 +48,7 @@ use self::monitors::Monitors;
 use self::role::Replication;
 use self::stats::{Proxy, Stats};
 use self::workers::Workers;
+use crate::acl::users::Users;
 use crate::bus::Bus;
 use crate::command::{CommandError, CommandSpec, flag};
 use crate::config::settings::SetError;
@@ -70,6 +71,8 @@ pub struct Node {
     pub log: Log,
     /// The role of the node, and its replication links.
     pub replication: Replication,
+    /// The users, and their recent refusals.
+    pub users: Users,
     /// The connected clients.
     pub clients: Clients,
     /// Counters for INFO.

@@ -1,8 +1,8 @@
 //! One connection with subscriptions.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -87,6 +87,13 @@ impl Subscriber {
         if self.resp3.load(Ordering::Relaxed) { Protocol::Resp3 } else { Protocol::Resp2 }
     }
 
+    /// Returns true if all its subscriptions pass a test.
+    pub fn all(&self, test: impl Fn(Scope, &[u8]) -> bool) -> bool {
+        let mut names = self.names.lock();
+        let mut scopes = [Scope::Channel, Scope::Pattern, Scope::Shard].into_iter();
+        scopes.all(|scope| names.of(scope).iter().all(|name| test(scope, name)))
+    }
+
     /// Sends a message to the subscriber. Disconnects it if it exceeds the limit for unsent bytes.
     pub(super) fn push(&self, message: Bytes, limit: &OutputLimit) {
         let queued = self.outbox.push(message) as u64;
@@ -120,6 +127,11 @@ impl Subscription {
     /// Creates a connection without subscriptions.
     pub fn new(pubsub: Arc<PubSub>, outbox: Arc<Outbox>, protocol: Protocol) -> Subscription {
         Subscription { pubsub, subscriber: Arc::new(Subscriber::new(outbox, protocol)) }
+    }
+
+    /// Returns the connection as others see it, while the subscriptions last.
+    pub fn subscriber(&self) -> Weak<Subscriber> {
+        Arc::downgrade(&self.subscriber)
     }
 
     /// Changes the protocol version of the connection.

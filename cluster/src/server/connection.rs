@@ -25,12 +25,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use self::socket::Socket;
 use self::unsent::Unsent;
+use super::access;
 use super::barrier::Barrier;
 use super::blocked::BlockedOn;
 use super::dispatch::{BatchOutcome, Next, RequestBatch};
 use super::scratch::{READ_BYTES, SCRATCH, Scratch};
 use super::session::Session;
-use crate::config::Config;
 use crate::node::stats::Counter;
 use crate::node::{Node, busy_poll};
 use crate::pubsub::outbox::Taken;
@@ -101,7 +101,7 @@ pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, l
 fn new_session(node: &Node, peer: SocketAddr, local: SocketAddr, encrypted: bool) -> Session {
     node.stats.connected();
     let client = node.clients.add(peer, local, encrypted, time::now_ms());
-    Session::new(client, node.config().requirepass.is_empty())
+    Session::new(client, access::is_open(node))
 }
 
 /// Serves a client inside this process until it drops its end.
@@ -121,7 +121,7 @@ pub(super) fn refusal(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
     if node.clients.len() >= config.maxclients {
         return Some(b"-ERR max number of clients reached\r\n");
     }
-    if is_kept_out(&config, peer) {
+    if is_kept_out(node, peer) {
         return Some(
             b"-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the \
               default user. In this mode connections are only accepted from the loopback interface. Set a password \
@@ -132,8 +132,8 @@ pub(super) fn refusal(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
 }
 
 /// True if protected mode refuses a client with this address.
-pub(super) fn is_kept_out(config: &Config, peer: SocketAddr) -> bool {
-    config.protected_mode && config.requirepass.is_empty() && !peer.ip().to_canonical().is_loopback()
+pub(super) fn is_kept_out(node: &Node, peer: SocketAddr) -> bool {
+    node.config().protected_mode && !peer.ip().to_canonical().is_loopback() && access::is_open(node)
 }
 
 struct Connection {
@@ -311,6 +311,7 @@ impl Connection {
     /// Runs every complete request in `input`, up to [`BATCH_REPLY_BYTES_MAX`] of replies. Returns the number
     /// of bytes that were used, and the event that the last request waits for.
     fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspend) {
+        access::refresh(&self.node, &mut self.session);
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
         self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
         // CONFIG SET also protects programs whose connections stay open for months.
@@ -364,6 +365,7 @@ impl Connection {
         };
         self.session.client.input_bytes.store(input.len() - consumed, Ordering::Relaxed);
         let outcome = batch.end(&mut self.session);
+        access::refresh(&self.node, &mut self.session);
         (consumed, Suspend { outcome, own: Vec::new(), blocked_on, yields })
     }
 

@@ -9,6 +9,7 @@ use shared::resp::write;
 use shared::resp::{Protocol, inline};
 use shared::rt::time::Instant;
 
+use super::access;
 use super::barrier::{Barrier, ReplyDependencies};
 use super::blocked::{self, BlockedOn};
 use super::command::cluster::endpoint;
@@ -246,6 +247,10 @@ impl<'b> RequestBatch<'b> {
         // A request that waits is answered when its wait ends.
         if matches!(ran, Ran::Done | Ran::Close) {
             session.replied();
+        } else if matches!(ran, Ran::Blocked(_))
+            && let Some(found) = table::find(args.at(0))
+        {
+            access::note_waiting(session, found, &args);
         }
         ran
     }
@@ -451,6 +456,8 @@ impl<'b> RequestBatch<'b> {
         if !session.authenticated && !spec.has(flag::NO_AUTH) {
             return Err(CommandError::NoAuth);
         }
+        // This comes before the route, so a request is checked before it is forwarded.
+        access::check(self.node, session, found, args, access::Context::TopLevel)?;
         let readonly = session.flags.readonly && session.consistency == Consistency::One;
         let flags = ClientFlags { readonly, ..session.flags };
         let route = route::route(spec, args, &self.config, &self.node.view, flags)?;

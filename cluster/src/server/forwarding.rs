@@ -7,6 +7,7 @@ use shared::resp::{Protocol, write};
 use shared::rt::time::Duration;
 use shared::slot::Slot;
 
+use super::access;
 use super::blocked::BlockedOn;
 use super::command::{Found, Handler, table};
 use super::dispatch::{Ran, RequestBatch};
@@ -92,6 +93,7 @@ impl RequestBatch<'_> {
         if session.transaction.is_some() && !spec.has(flag::NOT_QUEUED) {
             return if crosses { Err(refusal) } else { self.queue(found, args, session, reply) };
         }
+        access::check_forwarded(session, spec)?;
         if let Some(until) = self.paused(found, session) {
             return Ok(Ran::Blocked(BlockedOn::ClientPause(until)));
         }
@@ -348,6 +350,15 @@ impl RequestBatch<'_> {
                 "EXECABORT Transaction discarded because of: cluster-proxy: another node would execute it, and '{}' is about this one",
                 found.spec.name
             )));
+        }
+        // The owner does not know the user. So a transaction that has lost a right is refused as a whole.
+        let allowed = transaction.queue.iter().try_for_each(|(found, request)| {
+            access::check_forwarded(session, found.spec)?;
+            access::check(self.node, session, *found, &request.args(), access::Context::Multi)
+        });
+        if let Err(error) = allowed {
+            session.watch.end(&self.node.keyspace);
+            return Err(super::command::transaction::aborted(error));
         }
         let requests = transaction.queue.len() + 2;
         let mut request = Vec::with_capacity(transaction.bytes);

@@ -8,7 +8,7 @@ use shared::limits::{PARTITIONS, TLS_FILES_LOOK_MS};
 use shared::rt::task;
 use shared::rt::time::{self, Duration, Instant};
 
-use super::{invalidation, tracking};
+use super::{access, invalidation, tracking};
 use crate::command::pending_effects::PendingEffects;
 use crate::commit;
 use crate::config::validated::EvictBy;
@@ -20,6 +20,9 @@ const EXPIRE_EVERY_MS: u64 = 100;
 
 /// Number of expired keys that are removed under one lock. This takes a few dozen microseconds.
 const EXPIRE_KEYS_MAX: usize = 256;
+
+/// Interval of the check for changed users, milliseconds.
+const USERS_EVERY_MS: u64 = 100;
 
 /// Interval of the check for idle clients, milliseconds.
 const IDLE_EVERY_MS: u64 = 1_000;
@@ -34,8 +37,21 @@ pub fn start(node: &Arc<Node>) {
         node.workers.spawn_on(worker, expire(Arc::clone(node), worker, sieve));
     }
     node.workers.spawn_on(0, disconnect_idle(Arc::clone(node)));
+    node.workers.spawn_on(0, disconnect_revoked(Arc::clone(node)));
     node.workers.spawn_on(0, renew_certificates(Arc::clone(node)));
     node.workers.spawn_on(0, invalidation::run(Arc::clone(node)));
+}
+
+/// Disconnects clients whose user or channels are gone. On a replica, such changes come with the log.
+async fn disconnect_revoked(node: Arc<Node>) {
+    let mut seen = node.users.version(&node.keyspace.globals);
+    loop {
+        time::sleep(Duration::from_millis(USERS_EVERY_MS)).await;
+        let version = node.users.version(&node.keyspace.globals);
+        if std::mem::replace(&mut seen, version) != version {
+            access::close_revoked(&node, None);
+        }
+    }
 }
 
 /// Reads the files of certificates anew when they have changed.

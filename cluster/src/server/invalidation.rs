@@ -92,7 +92,7 @@ struct Round<'r> {
 
 impl Round<'_> {
     async fn run(&mut self, node: &Arc<Node>) -> Result<(), CallError> {
-        let mut client = LocalClient::open(node, self.invalidation.peer, self.invalidation.local)?;
+        let mut client = LocalClient::open(node, self.invalidation.peer, self.invalidation.local, None)?;
         if node.log.store().is_some() && node.config().consistency == Consistency::One {
             client.ask_for(Consistency::Quorum).await?;
         }

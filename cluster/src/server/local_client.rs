@@ -12,8 +12,8 @@ use shared::resp::{Protocol, ReplyDecoder, ServerError, Value, write};
 use shared::rt::{task, time};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-use super::connection;
 use super::session::Session;
+use super::{access, connection};
 use crate::config::Consistency;
 use crate::node::Node;
 
@@ -54,11 +54,12 @@ pub(super) struct LocalClient {
 
 impl LocalClient {
     /// Connects on behalf of somebody at `peer`, who has reached the node at `local`. CLIENT LIST and the
-    /// slow log show these addresses.
+    /// slow log show these addresses. Without a `user`, it does the node's own work, with all rights.
     pub(super) fn open(
         node: &Arc<Node>,
         peer: SocketAddr,
         local: SocketAddr,
+        user: Option<&[u8]>,
     ) -> Result<LocalClient, CallError> {
         if let Some(refusal) = connection::refusal(node, peer) {
             node.stats.rejected();
@@ -66,6 +67,10 @@ impl LocalClient {
         }
         let (stream, other_end) = duplex(LOCAL_CLIENT_BUFFER_BYTES);
         let mut session = Session::new(node.clients.add(peer, local, false, time::now_ms()), true);
+        match user {
+            Some(user) => access::log_in(node, &mut session, user),
+            None => session.is_internal = true,
+        }
         session.always_forwards = node.bus.is_some();
         task::spawn(connection::serve_local(Arc::clone(node), other_end, session));
         Ok(LocalClient { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() })

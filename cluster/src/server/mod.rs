@@ -12,6 +12,7 @@
 //! - [`session`]: the state of a connection. [`tracking`]: pushes for its cache. [`monitor`]: MONITOR.
 //! - [`command`]: commands about connections and the node, and the table of all commands.
 
+pub mod access;
 mod barrier;
 pub mod blocked;
 pub mod command;

@@ -11,6 +11,7 @@ use shared::slot::Slot;
 
 use super::command::Found;
 use super::tracking::Tracking;
+use crate::acl::user::User;
 use crate::command::Request;
 use crate::commit::route::ClientFlags;
 use crate::config::Consistency;
@@ -31,6 +32,12 @@ pub struct Session {
     pub protocol: Protocol,
     /// True if it gave the password, or no password is set.
     pub authenticated: bool,
+    /// Its user, unless that one may do everything. [`super::access`] keeps it up to date.
+    pub rights: Option<Arc<User>>,
+    /// The version of the users from which `rights` is; 0 before the first batch.
+    pub users_version: u64,
+    /// True if it does the node's own work, and so has all rights.
+    pub is_internal: bool,
     /// Its subscriptions. The first SUBSCRIBE creates this, and RESET removes it.
     pub subscription: Option<Subscription>,
     /// Set if it has new subscriptions since its last batch. Its replies wait until other nodes know this
@@ -132,6 +139,9 @@ impl Session {
             client,
             protocol: Protocol::Resp2,
             authenticated,
+            rights: None,
+            users_version: 0,
+            is_internal: false,
             subscription: None,
             new_subscriptions: None,
             transaction: None,

@@ -23,6 +23,7 @@ use shared::limits::RANGES;
 use shared::rt::tls::pem::BadPem;
 use shared::rt::{fs, rng, time};
 
+use crate::acl::users::Users;
 use crate::bus::{self, Bus, Ports};
 use crate::command::Clock;
 use crate::config::notify::Classes;
@@ -44,6 +45,7 @@ use crate::node::workers::Workers;
 use crate::peer::Targets;
 use crate::pubsub::PubSub;
 use crate::replication;
+use crate::server::access;
 use crate::server::command::table;
 use crate::server::listener::{ListenError, Transport};
 use crate::server::{housekeeping, listener};
@@ -63,6 +65,9 @@ pub enum NodeError {
     /// A setting is invalid.
     #[error("'{0}': {1}")]
     Settings(&'static str, String),
+    /// A user of the configuration is invalid, or `aclfile` cannot be read.
+    #[error("{0}")]
+    Users(String),
     /// A certificate or key cannot be used.
     #[error("Failed to configure TLS: {0}")]
     Certificate(BadPem),
@@ -105,6 +110,7 @@ impl RunningNode {
         if let Some(file) = redis_files::find(&config) {
             return Err(NodeError::RedisData(file));
         }
+        let users = Users::new(&access::needs::CATALOG, &settings, &config).map_err(NodeError::Users)?;
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
@@ -175,6 +181,7 @@ impl RunningNode {
             keyspace,
             log,
             replication,
+            users,
             clients: Clients::default(),
             stats,
             command_logs: CommandLogs::default(),
@@ -193,6 +200,7 @@ impl RunningNode {
             tls,
             started_ms: time::now_ms(),
         });
+        access::warn_of_overrides(&node);
         if let Some(bus) = &node.bus {
             bus.attach(&node, !node.replication.is_replica());
         }

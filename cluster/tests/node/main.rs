@@ -97,4 +97,6 @@ mod tls;
 mod tracking;
 mod transactions;
 mod unix_socket;
+mod users;
+mod users_kept;
 mod waiting;

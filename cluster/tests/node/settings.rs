@@ -17,6 +17,9 @@ use crate::server::Server;
 /// The file with the test that shows that a setting works. The file must name the setting.
 #[rustfmt::skip]
 const SHOWN: &[(&str, &str)] = &[
+    ("acl-pubsub-default", "tests/node/users.rs"),
+    ("aclfile", "tests/node/users.rs"),
+    ("acllog-max-len", "tests/node/users.rs"),
     ("active-defrag-ignore-bytes", "tests/node/settings.rs"),
     ("aof-load-truncated", "tests/node/recovery.rs"),
     ("appenddirname", "tests/node/settings.rs"),

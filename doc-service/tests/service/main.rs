@@ -32,6 +32,7 @@
 //! - `health`: settings and faults of servers with which nothing is saved.
 //! - `two_services`, `lease`, `race`: two services with the same document.
 //! - `upgrading`: data folders of earlier releases.
+//! - `confined`: the service with a user that reaches only its own keys and channels.
 //! - `encrypted`: HTTPS and `rediss://`.
 //! - `support`: shared helpers.
 
@@ -43,6 +44,7 @@ mod away;
 mod backup;
 mod browser;
 mod comments;
+mod confined;
 mod control;
 mod crash;
 mod disk;

@@ -18,7 +18,7 @@ const FLOORS: &[(&str, Floors)] = &[("cluster", NODE_FLOORS), ("doc-service", SE
 const NODE_FLOORS: Floors = &[
     &["config", "glob", "keyspace", "peer", "system", "tls", "topology"],
     &["engine"],
-    &["command", "pubsub"],
+    &["acl", "command", "pubsub"],
     &["bus", "log"],
     &["node"],
     &["commit", "proxy", "replication", "slot_migration"],

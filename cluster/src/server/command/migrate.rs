@@ -35,10 +35,12 @@ pub const COMMANDS: &[Command] = &[Command {
 
 /// Finds the keys: argument 3, or the arguments after KEYS.
 fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
-    match (6..args.len()).find(|&at| args.is(at, "keys")) {
-        Some(at) if args.at(3).is_empty() => (at + 1..args.len()).for_each(found),
-        _ => found(3),
+    let mut at = 6;
+    while at < args.len() && !args.is(at, "keys") {
+        // A user or password may be the word KEYS.
+        at += 1 + usize::from(args.is(at, "auth")) + 2 * usize::from(args.is(at, "auth2"));
     }
+    if at < args.len() && args.at(3).is_empty() { (at + 1..args.len()).for_each(found) } else { found(3) }
 }
 
 /// Replies `OK` when the keys are on the disk of the other node and removed here. In a migrating slot the

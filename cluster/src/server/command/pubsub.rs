@@ -187,7 +187,9 @@ fn listen(context: &mut SessionContext<'_>, scope: Scope, kind: &str, args: Args
     let session = &mut *context.session;
     let subscription = session.subscription.get_or_insert_with(|| {
         let outbox = Arc::clone(&session.client.outbox);
-        Subscription::new(Arc::clone(&context.node.pubsub), outbox, session.protocol)
+        let subscription = Subscription::new(Arc::clone(&context.node.pubsub), outbox, session.protocol);
+        *session.client.subscriber.lock() = subscription.subscriber();
+        subscription
     });
     subscription.set_protocol(session.protocol);
     for name in args.from(1) {

@@ -13,6 +13,7 @@ use crate::commit::route::{self, Route};
 use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::database::Database;
+use crate::server::access::{self, Context};
 use crate::server::monitor::{self, Caller};
 use crate::server::session::{Transaction, Watch};
 use crate::server::timing;
@@ -137,12 +138,15 @@ fn run(
         reply.array(transaction.queue.len());
         let mut since = Instant::now();
         for (found, request) in &transaction.queue {
-            let is_shown_late = monitor::is_shown_late(*found);
-            if !is_shown_late {
+            let allowed =
+                access::check(context.node, context.session, *found, &request.args(), Context::Multi);
+            let is_shown_late = allowed.is_ok() && monitor::is_shown_late(*found);
+            if allowed.is_ok() && !is_shown_late {
                 monitor::feed(context.node, context.session, *found, &request.args(), Caller::Client);
             }
             let mut one = reply.nested(context.session.protocol);
             let result = match found.handler {
+                _ if allowed.is_err() => allowed,
                 Handler::Keys(handler) => {
                     let stored = context.session.database.stored_request(found.spec, &request.args());
                     running.select(context.session.database);

@@ -73,6 +73,7 @@ impl Connection {
         self.session.client.waits.store(waits, Ordering::Relaxed);
         let ended = self.wait_for_event(blocked_on).await;
         self.session.client.waits.store(false, Ordering::Relaxed);
+        *self.session.client.may_wait.lock() = None;
         ended
     }
 

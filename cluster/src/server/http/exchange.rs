@@ -29,6 +29,10 @@ pub(super) struct Exchange {
     pub(super) head: Parts,
     pub(super) peer: SocketAddr,
     pub(super) local: SocketAddr,
+    /// The user whose rights its commands have.
+    pub(super) user: Vec<u8>,
+    /// True if the request has a password of that user.
+    pub(super) has_password: bool,
 }
 
 impl Exchange {
@@ -54,7 +58,7 @@ impl Exchange {
 
     /// Runs a command, with the consistency that the query names.
     pub(super) async fn run(&self, query: &Query, words: &[&[u8]]) -> Result<Value> {
-        let mut client = LocalClient::open(&self.node, self.peer, self.local)?;
+        let mut client = LocalClient::open(&self.node, self.peer, self.local, Some(&self.user))?;
         if let Some(name) = query.get("consistency") {
             let unknown = || Failure::bad("The consistency must be one, quorum or all.");
             client.ask_for(Consistency::parse(name).ok_or_else(unknown)?).await?;
@@ -125,6 +129,7 @@ impl From<CallError> for Failure {
         let status = match &error {
             CallError::Refused(refusal) if !error.may_have_run() => match refusal.code() {
                 "WRONGTYPE" => StatusCode::CONFLICT,
+                "NOPERM" => StatusCode::FORBIDDEN,
                 "NOTFOUND" => StatusCode::NOT_FOUND,
                 "OOM" => StatusCode::INSUFFICIENT_STORAGE,
                 "MISCONF" => StatusCode::INTERNAL_SERVER_ERROR,

@@ -38,6 +38,7 @@ use shared::rt::time::{self, Duration, Instant};
 use tokio::sync::Notify;
 
 use self::exchange::{Exchange, Failure, Response};
+use crate::acl::user::DEFAULT;
 use crate::node::Node;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(NODE_HTTP_REQUEST_MS_MAX);
@@ -90,7 +91,9 @@ async fn respond(
 ) -> Result<Response, Infallible> {
     let began = Instant::now();
     let (head, body) = request.into_parts();
-    let exchange = Exchange { node: Arc::clone(&node), head, peer, local };
+    let shown = access::user_shown(&node, &head.headers, peer);
+    let (has_password, user) = (shown.is_some(), shown.unwrap_or_else(|| DEFAULT.to_vec()));
+    let exchange = Exchange { node: Arc::clone(&node), head, peer, local, user, has_password };
     let late =
         |_| Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, "The outcome is not known: it took too long."));
     let answered = time::timeout(REQUEST_TIMEOUT, routes::answer(&exchange, body)).await.unwrap_or_else(late);

@@ -37,11 +37,12 @@ pub(super) async fn answer(exchange: &Exchange, body: Incoming) -> Result {
         };
     }
     if let Some(name) = path.strip_prefix("/debug/pprof/") {
+        access::check_command(exchange, "debug")?;
         return if method == "GET" { profile(exchange, name).await } else { Err(only("GET")) };
     }
     // An image in a web page is a GET that may have no header that shows its origin. Only a password tells it
     // from the GET of a program.
-    let may_write = method == "POST" || method == "GET" && !exchange.node.config().requirepass.is_empty();
+    let may_write = method == "POST" || method == "GET" && exchange.has_password;
     match (path, method) {
         ("/livez", "GET" | "HEAD") => Ok(response(StatusCode::OK, TEXT, "ok\n")),
         ("/healthz", "GET" | "HEAD") => health(&exchange.node),

@@ -2,13 +2,13 @@
 
 use shared::resp::Protocol;
 
+use crate::acl::log::{Denied, Refusal};
+use crate::acl::user::DEFAULT;
 use crate::command::{Args, CommandError, Reply};
+use crate::server::access;
 use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
-
-/// The only user.
-pub const USER: &[u8] = b"default";
 
 /// Version of Redis that the node reports, because clients use it to enable features. The commands and
 /// replies are those of this version.
@@ -22,27 +22,32 @@ pub const REDIS_VERSION: &str = "7.2.0";
 /// configured.
 pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (user, password) = match args.len() {
-        2 => (USER, args.at(1)),
+        2 => (DEFAULT, args.at(1)),
         3 => (args.at(1), args.at(2)),
         _ => return Err(CommandError::Syntax),
     };
-    if args.len() == 2 && context.config.requirepass.is_empty() {
+    if args.len() == 2 && access::user(context.node, DEFAULT).is_some_and(|user| user.passwords().is_none()) {
         return Err(CommandError::text(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
              configuration is correct?",
         ));
     }
-    authenticate(context, user, password)?;
+    authenticate(context, args.at(0), user, password)?;
     reply.ok();
     Ok(())
 }
 
-fn authenticate(context: &mut SessionContext<'_>, user: &[u8], password: &[u8]) -> Result {
-    let expected = context.config.requirepass.as_bytes();
-    if user != USER || !expected.is_empty() && !same(expected, password) {
+/// Logs a client in. `command` is the name of the request, for ACL LOG.
+fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], password: &[u8]) -> Result {
+    let node = context.node;
+    if !access::user(node, user).is_some_and(|user| user.accepts(password)) {
+        let place = if context.in_transaction() { "multi" } else { "toplevel" };
+        let refusal =
+            Refusal { denied: Denied::Auth, context: place, object: command.to_vec(), user: user.to_vec() };
+        access::record(node, super::list::line(node, &context.session.client, context.clock.now_ms), refusal);
         return Err(CommandError::text("WRONGPASS invalid username-password pair or user is disabled."));
     }
-    context.session.authenticated = true;
+    access::log_in(node, context.session, user);
     Ok(())
 }
 
@@ -89,7 +94,7 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         }
     }
     if let Some((user, password)) = credentials {
-        authenticate(context, user, password)?;
+        authenticate(context, args.at(0), user, password)?;
     }
     if !context.session.authenticated {
         return Err(CommandError::text(

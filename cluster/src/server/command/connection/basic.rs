@@ -7,6 +7,7 @@ use shared::resp::Protocol;
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::route::ClientFlags;
 use crate::keyspace::database::Database;
+use crate::server::access;
 use crate::server::command::SessionContext;
 use crate::server::session::Replies;
 
@@ -69,7 +70,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     session.watch.end(&context.node.keyspace);
     session.subscription = None;
     session.protocol = Protocol::Resp2;
-    session.authenticated = context.config.requirepass.is_empty();
+    access::log_out(context.node, session);
     session.replies = Replies::On;
     session.flags = ClientFlags::default();
     session.no_touch = false;

@@ -120,7 +120,9 @@ fn test<'a>(
                 now_ms.saturating_sub(since_ms) / 1_000 >= seconds.unsigned_abs()
             })
         }
-        b"user" if value == super::auth::USER => Box::new(|_| true),
+        b"user" if context.node.users.get(&context.node.keyspace.globals, value).is_some() => {
+            Box::new(move |client| *client.user.lock() == value)
+        }
         b"user" => return Err(refused(format!("No such user '{text}'"))),
         b"db" => {
             let number = number.map_err(|_| refused("DB is not an integer or out of range".to_owned()))?;

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::filter::Filter;
 use crate::command::{Args, CommandError, Reply};
+use crate::node::Node;
 use crate::node::clients::Client;
 use crate::node::traffic::Traffic;
 use crate::server::command::SessionContext;
@@ -30,12 +31,12 @@ pub(super) fn flags(client: &Client) -> String {
 
 /// Returns one line of CLIENT LIST. It has the fields of Redis 7.0 in their order, and then newer ones. Those
 /// about buffers that this node does not have are 0, because clients fail to parse a line without them.
-fn line(context: &SessionContext<'_>, client: &Client) -> String {
-    let now_ms = context.clock.now_ms;
+pub(crate) fn line(node: &Node, client: &Client, now_ms: u64) -> String {
+    let user = String::from_utf8_lossy(&client.user.lock()).into_owned();
     let load = |count: &std::sync::atomic::AtomicUsize| count.load(Ordering::Relaxed);
     let (flags, queued) = (flags(client), client.queued.load(Ordering::Relaxed));
     let row = load(&client.last_command).checked_sub(1);
-    let command = row.and_then(|row| context.node.stats.row_name(row)).unwrap_or("NULL");
+    let command = row.and_then(|row| node.stats.row_name(row)).unwrap_or("NULL");
     let database = load(&client.database);
     let (library, version) = client.library.lock().clone();
     let [channels, patterns, shard_channels] = client.listens.each_ref().map(load);
@@ -47,7 +48,7 @@ fn line(context: &SessionContext<'_>, client: &Client) -> String {
     format!(
         "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={flags} db={database} sub={channels} psub={patterns} \
          ssub={shard_channels} multi={queued} qbuf={input} qbuf-free=0 argv-mem=0 multi-mem={queued_bytes} rbs=0 rbp=0 \
-         obl={unsent} oll={messages} omem={output} tot-mem={memory} events=r cmd={command} user=default redir=-1 \
+         obl={unsent} oll={messages} omem={output} tot-mem={memory} events=r cmd={command} user={user} redir=-1 \
          resp={} lib-name={library} lib-ver={version} capa={capabilities} watch={watched} tot-net-in={input_bytes} \
          tot-net-out={output_bytes} tot-cmds={commands}\n",
         client.id,
@@ -66,7 +67,7 @@ fn line(context: &SessionContext<'_>, client: &Client) -> String {
 ///
 /// Never fails.
 pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.verbatim(&line(context, &context.session.client));
+    reply.verbatim(&line(context.node, &context.session.client, context.clock.now_ms));
     Ok(())
 }
 
@@ -78,7 +79,9 @@ pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let filter = Filter::parse(context, &args, false)?;
     let clients = context.node.clients.all().into_iter().filter(|client| filter.takes(client));
-    reply.verbatim(&clients.map(|client| line(context, &client)).collect::<String>());
+    reply.verbatim(
+        &clients.map(|client| line(context.node, &client, context.clock.now_ms)).collect::<String>(),
+    );
     Ok(())
 }
 

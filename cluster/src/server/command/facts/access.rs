@@ -1,4 +1,4 @@
-//! Kinds of access to each key of a request, for COMMAND GETKEYSANDFLAGS.
+//! Kinds of access to each key of a request, for COMMAND GETKEYSANDFLAGS and for the rights of users.
 
 use super::{Facts, KeyFacts};
 use crate::command::Args;
@@ -48,7 +48,7 @@ fn of_request(name: &str, args: &Args<'_>) -> &'static [&'static str] {
     match name {
         "set" if (3..args.len()).any(|at| args.is(at, "get")) => BOTH,
         "set" => WRITES,
-        _ => {
+        "bitfield" => {
             let mut at = 2;
             while at < args.len() {
                 let more = args.len() - 1 - at;
@@ -60,5 +60,6 @@ fn of_request(name: &str, args: &Args<'_>) -> &'static [&'static str] {
             }
             READS
         }
+        _ => BOTH,
     }
 }

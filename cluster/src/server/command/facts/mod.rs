@@ -76,6 +76,11 @@ pub fn of(name: &str) -> Option<&'static Facts> {
     FACTS.binary_search_by(|facts| facts.name.cmp(name)).ok().map(|at| &FACTS[at])
 }
 
+/// Returns the metadata of all commands and subcommands, sorted by name.
+pub fn all() -> &'static [Facts] {
+    &FACTS
+}
+
 /// Returns the subcommands of a command.
 pub fn members(name: &str) -> impl Iterator<Item = &'static Facts> {
     let first = FACTS.partition_point(|facts| facts.name.bytes().lt(name.bytes().chain([b'|'])));

@@ -1,19 +1,40 @@
-//! ACL. There is only the default user, with the password `requirepass`.
+//! ACL: shows users and their refusals. The subcommands that change users are in `users`.
 
+use shared::rt::rng;
+
+use super::users;
+use crate::acl::catalog::CATEGORIES;
+use crate::acl::log::Denied;
+use crate::acl::selector::Selector;
+use crate::acl::user::hex;
 use crate::command::{Args, CommandError, Reply};
-use crate::server::command::connection::auth::USER;
+use crate::server::access::{self, needs};
 use crate::server::command::subcommand::{self, Subcommand};
-use crate::server::command::table;
-use crate::server::command::{SessionContext, facts};
+use crate::server::command::{SessionContext, facts, table};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
+/// Length of a password of GENPASS, bits: without an argument, and at most.
+const PASSWORD_BITS: i64 = 256;
+const PASSWORD_BITS_MAX: i64 = 4096;
+
+/// Number of entries that LOG returns without an argument.
+const LOG_ENTRIES: i64 = 10;
+
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "whoami", arity: 2, handler: whoami, help: &["WHOAMI", "    Return the current connection username."] },
-    Subcommand { name: "users", arity: 2, handler: users, help: &["USERS", "    List all the registered usernames."] },
-    Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Show users details in config file format."] },
-    Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List all commands that belong to <category>, or all command categories."] },
+    Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List the categories of commands, or the commands of one."] },
+    Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Remove users, and close their connections."] },
+    Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Tell if a user may make a request, without running it."] },
+    Subcommand { name: "genpass", arity: -2, handler: genpass, help: &["GENPASS [<bits>]", "    Return a random password, of 256 bits by default."] },
+    Subcommand { name: "getuser", arity: 3, handler: getuser, help: &["GETUSER <username>", "    Return the rules of a user."] },
+    Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Return all users, as the lines of an ACL file."] },
+    Subcommand { name: "load", arity: 2, handler: users::load, help: &["LOAD", "    Replace all users by those of the ACL file."] },
+    Subcommand { name: "log", arity: -2, handler: log, help: &["LOG [<count> | RESET]", "    Return the newest refusals, or forget them."] },
+    Subcommand { name: "save", arity: 2, handler: users::save, help: &["SAVE", "    Write all users to the ACL file."] },
+    Subcommand { name: "setuser", arity: -3, handler: users::setuser, help: &["SETUSER <username> [<rule> ...]", "    Create a user, or apply rules to one."] },
+    Subcommand { name: "users", arity: 2, handler: names, help: &["USERS", "    Return the names of all users."] },
+    Subcommand { name: "whoami", arity: 2, handler: whoami, help: &["WHOAMI", "    Return the user of this connection."] },
 ];
 
 /// `ACL subcommand …`
@@ -25,39 +46,166 @@ pub fn acl(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     subcommand::run("acl", MEMBERS, context, args, reply)
 }
 
-fn whoami(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.bulk(USER);
+fn whoami(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.bulk(&context.session.client.user.lock());
     Ok(())
 }
 
-fn users(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.array(1);
-    reply.bulk(USER);
+fn names(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let users = context.node.users.all(&context.node.keyspace.globals);
+    reply.array(users.len());
+    users.keys().for_each(|name| reply.bulk(name));
     Ok(())
 }
 
 fn list(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    // The reply never contains the password, not even as a hash.
-    let password = if context.config.requirepass.is_empty() { "nopass " } else { "" };
-    reply.array(1);
-    reply.bulk(format!("user default on {password}~* &* +@all").as_bytes());
+    let users = context.node.users.all(&context.node.keyspace.globals);
+    reply.array(users.len());
+    users.values().for_each(|user| reply.bulk(&user.line()));
     Ok(())
 }
 
-fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let all = table::all().filter_map(|spec| facts::of(spec.name));
-    let all = all.flat_map(|facts| std::iter::once(facts).chain(facts::members(facts.name)));
-    let mut names: Vec<&str> = match args.get(2) {
-        None => all.flat_map(|facts| facts.categories.iter().map(|name| &name[1..])).collect(),
-        Some(category) => all.filter(|facts| facts.is_in(category)).map(|facts| facts.name).collect(),
+fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let user = access::user(context.node, args.at(2));
+    let Some((user, [root, others @ ..])) = user.as_ref().map(|user| (user, user.selectors())) else {
+        reply.null();
+        return Ok(());
     };
-    names.sort_unstable();
-    names.dedup();
-    if names.is_empty() {
-        let category = String::from_utf8_lossy(args.at(2));
-        return Err(CommandError::owned(format!("ERR Unknown category '{category}'")));
+    selector(root, 3, reply, |reply| {
+        reply.bulk(b"flags");
+        reply.set(1 + usize::from(user.passwords().is_none()));
+        reply.bulk(if user.is_on() { b"on" } else { b"off" });
+        if user.passwords().is_none() {
+            reply.bulk(b"nopass");
+        }
+        let passwords = user.passwords().unwrap_or_default();
+        reply.bulk(b"passwords");
+        reply.array(passwords.len());
+        passwords.iter().for_each(|hash| reply.bulk(hash));
+    });
+    reply.bulk(b"selectors");
+    reply.array(others.len());
+    others.iter().for_each(|other| selector(other, 0, reply, |_| {}));
+    Ok(())
+}
+
+/// Writes a map with the rules of a selector, and room for `more` fields. `first` writes those before them.
+fn selector(selector: &Selector, more: usize, reply: &mut Reply<'_>, first: impl FnOnce(&mut Reply<'_>)) {
+    let mut fields = vec![
+        ("commands", selector.command_rules()),
+        ("keys", selector.key_rules()),
+        ("channels", selector.channel_rules()),
+    ];
+    fields.extend(selector.database_rule().map(|rule| ("databases", vec![rule])));
+    reply.map(more + fields.len());
+    first(reply);
+    for (name, rules) in fields {
+        reply.bulk(name.as_bytes());
+        reply.bulk(&rules.join(&b' '));
     }
+}
+
+fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let names: Vec<&str> = match args.get(2) {
+        None => CATEGORIES.to_vec(),
+        Some(_) if args.len() > 3 => return Err(subcommand::wrong("acl", args.at(1))),
+        Some(category) if CATEGORIES.iter().any(|known| args.is(2, known)) => {
+            facts::all().iter().filter(|facts| facts.is_in(category)).map(|facts| facts.name).collect()
+        }
+        Some(category) => {
+            return Err(CommandError::owned(format!("ERR Unknown category '{}'", quoted(category))));
+        }
+    };
     reply.array(names.len());
     names.iter().for_each(|name| reply.bulk(name.as_bytes()));
     Ok(())
+}
+
+fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let bits = match args.len() {
+        2 => PASSWORD_BITS,
+        3 => args.int(2)?,
+        _ => return Err(subcommand::wrong("acl", args.at(1))),
+    };
+    if !(1..=PASSWORD_BITS_MAX).contains(&bits) {
+        return Err(CommandError::owned(format!(
+            "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to {PASSWORD_BITS_MAX}"
+        )));
+    }
+    let mut bytes = vec![0; (bits as usize).div_ceil(8)];
+    rng::fill_secret(&mut bytes)
+        .map_err(|error| CommandError::owned(format!("ERR no random bytes: {error}")))?;
+    reply.bulk(&hex(&bytes)[..(bits as usize).div_ceil(4)]);
+    Ok(())
+}
+
+fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let missing = |kind, at| CommandError::owned(format!("ERR {kind} '{}' not found", quoted(args.at(at))));
+    let user = access::user(context.node, args.at(2)).ok_or_else(|| missing("User", 2))?;
+    let (found, request) = (table::find(args.at(3)).ok_or_else(|| missing("Command", 3))?, args.after(3));
+    let facts = &facts::all()[needs::command(found, &request).ok_or_else(|| missing("Command", 3))?];
+    if request.len() > 1 && facts::members(facts.name).next().is_some() {
+        return Err(missing("Command", 3));
+    }
+    let words = request.len() as i64;
+    if !found.spec.takes(request.len()) || words < facts.arity.abs() || facts.arity > 0 && words > facts.arity
+    {
+        return Err(CommandError::Arity(facts.name.to_owned()));
+    }
+    match needs::check(&user, found, &request, context.session.database) {
+        Ok(()) => reply.ok(),
+        Err(denial) => {
+            let verb = if denial.denied == Denied::Command { "run" } else { "access" };
+            let (object, kind) = (quoted(&denial.object), denial.denied.name());
+            reply.bulk(format!("This user has no permissions to {verb} the '{object}' {kind}").as_bytes());
+        }
+    }
+    Ok(())
+}
+
+fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let count = match args.len() {
+        2 => LOG_ENTRIES,
+        3 if args.is(2, "reset") => {
+            context.node.users.log.clear();
+            reply.ok();
+            return Ok(());
+        }
+        3 => args.int(2)?,
+        _ => return Err(subcommand::wrong("acl", args.at(1))),
+    };
+    let entries = context.node.users.log.newest(usize::try_from(count).unwrap_or(0));
+    reply.array(entries.len());
+    for entry in entries {
+        let refusal = &entry.refusal;
+        reply.map(10);
+        reply.bulk(b"count");
+        reply.int(entry.count as i64);
+        for (name, text) in [
+            ("reason", refusal.denied.name().as_bytes()),
+            ("context", refusal.context.as_bytes()),
+            ("object", &refusal.object),
+            ("username", &refusal.user),
+        ] {
+            reply.bulk(name.as_bytes());
+            reply.bulk(text);
+        }
+        reply.bulk(b"age-seconds");
+        reply.double(context.clock.now_ms.saturating_sub(entry.last_ms) as f64 / 1_000.0);
+        reply.bulk(b"client-info");
+        reply.bulk(entry.client.as_bytes());
+        for (name, number) in [
+            ("entry-id", entry.id),
+            ("timestamp-created", entry.first_ms),
+            ("timestamp-last-updated", entry.last_ms),
+        ] {
+            reply.bulk(name.as_bytes());
+            reply.int(number as i64);
+        }
+    }
+    Ok(())
+}
+
+fn quoted(name: &[u8]) -> String {
+    String::from_utf8_lossy(name).into_owned()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shared::rt::fs;
 
+use super::users;
 use crate::command::{Args, CommandError, Reply};
 use crate::config::rewrite;
 use crate::node::role::Role;
@@ -59,6 +60,9 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         .map(|index| (text(args.at(index)).to_lowercase(), text(args.at(index + 1))))
         .collect();
     context.node.set(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
+    if pairs.iter().any(|(name, _)| name == "requirepass") {
+        users::follow_requirepass(context);
+    }
     reply.ok();
     Ok(())
 }
@@ -87,7 +91,8 @@ fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
     let failed = |error: std::io::Error| CommandError::owned(format!("ERR Rewriting config file: {error}"));
     let old = fs::read_to_string(file).map_err(failed)?;
     let new = file.with_extension("conf.new");
-    fs::write(&new, rewrite::rewritten(&old, &settings)).map_err(failed)?;
+    fs::write(&new, users::in_configuration(context.node, rewrite::rewritten(&old, &settings)))
+        .map_err(failed)?;
     fs::rename(&new, file).map_err(failed)?;
     reply.ok();
     Ok(())

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use shared::rt::time::Instant;
 
 use super::replication;
+use crate::acl::log::Denied;
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::eviction;
 use crate::node::Node;
@@ -245,6 +246,11 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "proxy_split_requests" => node.proxy.split.load(Ordering::Relaxed),
         "proxy_asked_again" => node.proxy.again.load(Ordering::Relaxed),
         "proxy_private_connections" => node.proxy.dedicated.load(Ordering::Relaxed),
+        "acl_access_denied_auth" => node.users.log.count(Denied::Auth),
+        "acl_access_denied_cmd" => node.users.log.count(Denied::Command),
+        "acl_access_denied_key" => node.users.log.count(Denied::Key),
+        "acl_access_denied_channel" => node.users.log.count(Denied::Channel),
+        "acl_access_denied_db" => node.users.log.count(Denied::Database),
         "total_error_replies" => node.stats.errors().iter().map(|(_, count)| count).sum::<u64>(),
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //!
-//! - [`config`]: CONFIG; [`catalog`]: COMMAND; [`acl`]: ACL; [`info`]: INFO.
+//! - [`config`]: CONFIG; [`catalog`]: COMMAND; [`acl`], `users`: ACL; [`info`]: INFO.
 //! - [`observe`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]: LATENCY.
 //! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS.
 //! - [`disk`]: SAVE and similar commands, SHUTDOWN; [`memory`]: MEMORY.
@@ -20,6 +20,7 @@ pub mod latency;
 pub mod memory;
 pub mod observe;
 pub mod replication;
+mod users;
 
 use super::cluster::migrations::slotsync;
 use super::{Command, Handler};

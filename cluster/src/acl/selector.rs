@@ -1,0 +1,256 @@
+//! A selector: commands, keys, channels and databases that may be used together.
+
+use super::catalog::Catalog;
+use super::error::Reason;
+use crate::command::args::parse_int;
+use crate::glob;
+
+/// Kinds of access to a key. With neither, any pattern that matches the key is enough.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Access {
+    /// The value is read.
+    pub read: bool,
+    /// The key is changed.
+    pub write: bool,
+}
+
+impl Access {
+    /// Reading only.
+    pub const READ: Access = Access { read: true, write: false };
+    /// Writing only.
+    pub const WRITE: Access = Access { read: false, write: true };
+    /// Reading and writing.
+    pub const BOTH: Access = Access { read: true, write: true };
+
+    fn includes(self, other: Access) -> bool {
+        (self.read || !other.read) && (self.write || !other.write)
+    }
+}
+
+/// Commands, keys, channels and databases that may be used together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Selector {
+    /// True if `command_rules` come after `+@all`, false after `-@all`.
+    from_all: bool,
+    /// The rules about commands, in lower case and in their order. True stands for `+`.
+    command_rules: Vec<(bool, Vec<u8>)>,
+    /// The result of these rules, for each command of the catalog.
+    commands: Vec<bool>,
+    /// Commands that are allowed only with this first argument.
+    first_arguments: Vec<(usize, Vec<u8>)>,
+    keys: Vec<(Vec<u8>, Access)>,
+    channels: Vec<Vec<u8>>,
+    /// The numbers of the databases, sorted. `None` stands for all.
+    databases: Option<Vec<i64>>,
+}
+
+/// Returns true if these bytes can be one word of a line.
+pub(super) fn is_word(bytes: &[u8]) -> bool {
+    !bytes.iter().any(|byte| byte.is_ascii_whitespace() || matches!(byte, 0 | 0x0b))
+}
+
+impl Selector {
+    /// Creates a selector without commands and keys.
+    pub(super) fn new(catalog: &Catalog, all_channels: bool) -> Selector {
+        Selector {
+            from_all: false,
+            command_rules: Vec::new(),
+            commands: vec![false; catalog.0.len()],
+            first_arguments: Vec::new(),
+            keys: Vec::new(),
+            channels: if all_channels { vec![b"*".to_vec()] } else { Vec::new() },
+            databases: None,
+        }
+    }
+
+    /// Applies one rule.
+    pub(super) fn apply(&mut self, rule: &[u8], catalog: &Catalog) -> Result<(), Reason> {
+        if !is_word(rule) {
+            return Err(Reason::Syntax);
+        }
+        let lower = rule.to_ascii_lowercase();
+        match &lower[..] {
+            b"allkeys" | b"~*" => self.keys = vec![(b"*".to_vec(), Access::BOTH)],
+            b"resetkeys" => self.keys.clear(),
+            b"allchannels" | b"&*" => self.channels = vec![b"*".to_vec()],
+            b"resetchannels" => self.channels.clear(),
+            b"allcommands" | b"+@all" => self.reset_commands(true),
+            b"nocommands" | b"-@all" => self.reset_commands(false),
+            b"alldbs" => self.databases = None,
+            b"resetdbs" => self.databases = Some(Vec::new()),
+            [b'd', b'b', b'=', numbers @ ..] => self.databases = Some(databases(numbers)?),
+            [b'~', ..] => self.add_keys(&rule[1..], Access::BOTH)?,
+            [b'%', rest @ ..] => {
+                let letters = rest.split(|byte| *byte == b'~').next().unwrap_or_default();
+                if letters.is_empty() || letters.iter().any(|letter| !b"rw".contains(letter)) {
+                    return Err(Reason::Syntax);
+                }
+                let access = Access { read: letters.contains(&b'r'), write: letters.contains(&b'w') };
+                self.add_keys(rule.get(letters.len() + 2..).unwrap_or_default(), access)?;
+            }
+            [b'&', ..] if self.has_all_channels() => return Err(Reason::AfterAllChannels),
+            [b'&', ..] if self.channels.iter().any(|known| *known == rule[1..]) => {}
+            [b'&', ..] => self.channels.push(rule[1..].to_vec()),
+            [sign @ (b'+' | b'-'), name @ ..] => self.set_commands(*sign == b'+', name, catalog)?,
+            _ => return Err(Reason::Syntax),
+        }
+        Ok(())
+    }
+
+    fn add_keys(&mut self, pattern: &[u8], access: Access) -> Result<(), Reason> {
+        if self.has_all_keys(Access::BOTH) {
+            return Err(Reason::AfterAllKeys);
+        }
+        match self.keys.iter_mut().find(|(known, _)| known == pattern) {
+            Some((_, old)) => *old = Access { read: old.read | access.read, write: old.write | access.write },
+            None => self.keys.push((pattern.to_vec(), access)),
+        }
+        if self.has_all_keys(Access::BOTH) {
+            self.keys.retain(|(pattern, _)| pattern == b"*");
+        }
+        Ok(())
+    }
+
+    fn reset_commands(&mut self, allows: bool) {
+        self.from_all = allows;
+        self.command_rules.clear();
+        self.commands.fill(allows);
+        self.first_arguments.clear();
+    }
+
+    fn set_commands(&mut self, allows: bool, name: &[u8], catalog: &Catalog) -> Result<(), Reason> {
+        if let Some(named) = catalog.named(name) {
+            named.iter().for_each(|command| self.commands[*command] = allows);
+            self.first_arguments.retain(|(command, _)| !named.contains(command));
+        } else {
+            let bar =
+                name.iter().rposition(|byte| *byte == b'|').filter(|_| allows).ok_or(Reason::Unknown)?;
+            let (container, argument) = (&name[..bar], &name[bar + 1..]);
+            let command = catalog.find(container).ok_or(Reason::Unknown)?;
+            let allowed = (command, argument.to_vec());
+            match () {
+                () if container.contains(&b'|') => return Err(Reason::ArgumentOfSubcommand),
+                () if argument.is_empty() => return Err(Reason::Syntax),
+                () if !catalog.members(container).is_empty() => return Err(Reason::Unknown),
+                () if self.commands[command] || self.first_arguments.contains(&allowed) => return Ok(()),
+                () => self.first_arguments.push(allowed),
+            }
+        }
+        // Rules without an effect are dropped: those that this one overrides, and those that repeat the base.
+        let is_overridden =
+            |old: &[u8]| old.strip_prefix(name).is_some_and(|rest| matches!(rest, [] | [b'|', ..]));
+        self.command_rules.retain(|(_, old)| !is_overridden(old));
+        self.command_rules.push((allows, name.to_vec()));
+        let repeated = self.command_rules.iter().take_while(|(allows, _)| *allows == self.from_all).count();
+        self.command_rules.drain(..repeated);
+        Ok(())
+    }
+
+    /// Returns true if it allows the command with this index in the catalog.
+    pub fn allows_command(&self, command: usize, first_argument: Option<&[u8]>) -> bool {
+        let is_first =
+            |allowed: &[u8]| first_argument.is_some_and(|first| first.eq_ignore_ascii_case(allowed));
+        self.commands[command]
+            || self.first_arguments.iter().any(|(of, first)| *of == command && is_first(first))
+    }
+
+    /// Returns true if it allows this access to a key.
+    pub fn allows_key(&self, key: &[u8], access: Access) -> bool {
+        self.keys.iter().any(|(pattern, allowed)| allowed.includes(access) && glob::matches(pattern, key))
+    }
+
+    /// Returns true if it surely allows this access to every key that matches a pattern. That is so if it has
+    /// the same pattern, or `prefix*` with a plain prefix that the pattern has too.
+    pub fn allows_pattern(&self, pattern: &[u8], access: Access) -> bool {
+        let covers = |own: &[u8]| {
+            let prefix =
+                own.strip_suffix(b"*").filter(|prefix| !prefix.iter().any(|byte| b"*?[\\".contains(byte)));
+            own == pattern || prefix.is_some_and(|prefix| pattern.starts_with(prefix))
+        };
+        self.keys.iter().any(|(own, allowed)| allowed.includes(access) && covers(own))
+    }
+
+    /// Returns true if it allows this access to all keys.
+    pub fn has_all_keys(&self, access: Access) -> bool {
+        self.keys.iter().any(|(pattern, allowed)| pattern == b"*" && allowed.includes(access))
+    }
+
+    /// Returns true if it allows a channel. A pattern of PSUBSCRIBE must be equal to one of its own.
+    pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
+        let allows = |own: &Vec<u8>| if is_pattern { own == name } else { glob::matches(own, name) };
+        self.has_all_channels() || self.channels.iter().any(allows)
+    }
+
+    fn has_all_channels(&self) -> bool {
+        self.channels.first().is_some_and(|first| first == b"*")
+    }
+
+    /// Returns true if it allows the database with this number.
+    pub fn allows_database(&self, number: i64) -> bool {
+        self.databases.as_ref().is_none_or(|numbers| numbers.binary_search(&number).is_ok())
+    }
+
+    /// Returns true if it allows all databases.
+    pub fn has_all_databases(&self) -> bool {
+        self.databases.is_none()
+    }
+
+    /// Returns true if it allows every request.
+    pub(super) fn allows_all(&self) -> bool {
+        let commands = self.from_all && self.command_rules.is_empty();
+        commands && self.has_all_keys(Access::BOTH) && self.has_all_channels() && self.has_all_databases()
+    }
+
+    /// Returns its rules about commands.
+    pub fn command_rules(&self) -> Vec<Vec<u8>> {
+        let rule = |allows: bool, name: &[u8]| [if allows { b"+" } else { b"-" }, name].concat();
+        let rules = self.command_rules.iter().map(|(allows, name)| rule(*allows, name));
+        std::iter::once(rule(self.from_all, b"@all")).chain(rules).collect()
+    }
+
+    /// Returns its rules about keys.
+    pub fn key_rules(&self) -> Vec<Vec<u8>> {
+        let rule = |(pattern, access): &(Vec<u8>, Access)| match *access {
+            Access::READ => [b"%R~", &pattern[..]].concat(),
+            Access::WRITE => [b"%W~", &pattern[..]].concat(),
+            _ => [b"~", &pattern[..]].concat(),
+        };
+        self.keys.iter().map(rule).collect()
+    }
+
+    /// Returns its rules about channels.
+    pub fn channel_rules(&self) -> Vec<Vec<u8>> {
+        self.channels.iter().map(|pattern| [b"&", &pattern[..]].concat()).collect()
+    }
+
+    /// Returns its rule about databases, unless it allows all.
+    pub fn database_rule(&self) -> Option<Vec<u8>> {
+        let numbers: Vec<_> = self.databases.as_ref()?.iter().map(i64::to_string).collect();
+        Some(if numbers.is_empty() {
+            b"resetdbs".to_vec()
+        } else {
+            format!("db={}", numbers.join(",")).into()
+        })
+    }
+
+    /// Returns the rules that make it, whatever `acl-pubsub-default` says.
+    pub(super) fn rules(&self) -> Vec<Vec<u8>> {
+        let mut rules = self.key_rules();
+        rules.extend((!self.has_all_channels()).then(|| b"resetchannels".to_vec()));
+        rules.extend(self.channel_rules());
+        rules.extend(self.database_rule());
+        rules.extend(self.command_rules());
+        rules
+    }
+}
+
+fn databases(list: &[u8]) -> Result<Vec<i64>, Reason> {
+    let number = |text| match parse_int(text).ok_or(Reason::Syntax)? {
+        number if (0..=i64::from(i32::MAX)).contains(&number) => Ok(number),
+        _ => Err(Reason::Database),
+    };
+    let mut numbers = list.split(|byte| *byte == b',').map(number).collect::<Result<Vec<_>, _>>()?;
+    numbers.sort_unstable();
+    numbers.dedup();
+    Ok(numbers)
+}
