@@ -151,10 +151,11 @@ mod tests {
     #[test]
     fn only_an_invalidation_that_has_ended_makes_room() {
         let (all, address) = (Invalidations::default(), SocketAddr::from(([127, 0, 0, 1], 1)));
-        let ids: Vec<_> = (0..INVALIDATIONS_MAX).map(|_| all.add(b"*", address, address).unwrap()).collect();
-        assert_eq!(all.add(b"*", address, address), None);
+        let add = || all.add(Database::FIRST, b"*", address, address);
+        let ids: Vec<_> = (0..INVALIDATIONS_MAX).map(|_| add().unwrap()).collect();
+        assert_eq!(add(), None);
         assert!(all.find(ids[3].as_bytes()).unwrap().enter(State::Cancelled));
-        assert!(all.add(b"*", address, address).is_some());
+        assert!(add().is_some());
         assert!(all.find(ids[3].as_bytes()).is_none() && all.find(ids[0].as_bytes()).is_some());
     }
 }
