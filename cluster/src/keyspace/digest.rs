@@ -87,6 +87,24 @@ fn stream(stream: &Stream, mixer: &mut Mixer) {
             mixer.bytes(value);
         }
     }
+    for (name, group) in stream.groups() {
+        mixer.bytes(name);
+        id(mixer, group.last_id);
+        mixer.word(group.entries_read.unwrap_or(u64::MAX));
+        mixer.word(group.consumers().len() as u64);
+        // `seen_ms` is left out: like the access clock, it changes without a record in the log.
+        for (name, consumer) in group.consumers() {
+            mixer.bytes(name);
+            mixer.word(consumer.active_ms.unwrap_or(u64::MAX));
+        }
+        mixer.word(group.pending().len() as u64);
+        for (entry, pending) in group.pending() {
+            id(mixer, *entry);
+            mixer.bytes(&pending.consumer);
+            mixer.word(pending.delivered_ms);
+            mixer.word(pending.deliveries);
+        }
+    }
 }
 
 /// Mixes words into one. Each step is a bijection of the state and of the word. So contents that differ in

@@ -8,16 +8,19 @@
 //!
 //! - [`id`]: the ids of entries.
 //! - [`block`]: some dozens of entries in one allocation.
+//! - [`group`]: consumer groups.
 
 mod block;
+pub mod group;
 pub mod id;
 
 use super::codec::{self, DecodeError, Reader, put_varint};
 use super::heap::allocated_for;
 use block::Block;
 pub use block::{Entry, Fields};
+pub use group::{Consumer, Group, Pending};
 pub use id::StreamId;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Entries with ascending ids.
 #[derive(Debug, Clone, Default)]
@@ -30,6 +33,9 @@ pub struct Stream {
     entries_added: u64,
     /// Sum of the memory of all blocks, bytes.
     block_bytes: usize,
+    groups: BTreeMap<Box<[u8]>, Group>,
+    /// Sum of the memory of all groups, bytes.
+    group_bytes: usize,
 }
 
 /// Entries that stay when a stream is trimmed.
@@ -64,7 +70,7 @@ impl Stream {
 
     /// Returns the bytes of the allocations behind this structure.
     pub fn memory_bytes(&self) -> usize {
-        allocated_for::<Block>(self.blocks.capacity()) + self.block_bytes
+        allocated_for::<Block>(self.blocks.capacity()) + self.block_bytes + self.group_bytes
     }
 
     /// Returns the highest id that an entry ever had.
@@ -100,6 +106,11 @@ impl Stream {
     /// Returns the last entry.
     pub fn last(&self) -> Option<Entry<'_>> {
         self.blocks.back()?.entries().last()
+    }
+
+    /// Returns the entry with this id.
+    pub fn entry(&self, id: StreamId) -> Option<Entry<'_>> {
+        self.range(id, id).next()
     }
 
     /// Returns the id that `*` means at this time, or `None` after the last possible id.
@@ -229,7 +240,7 @@ impl Stream {
         RangeBack { blocks: self.blocks.range(..behind), left: vec![], start, end }
     }
 
-    /// Appends the encoded stream: version, ids and counters, then each block.
+    /// Appends the encoded stream: version, ids and counters, each block, then the groups.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.push(codec::VERSION);
         let ids = [self.last_id, self.max_deleted_id];
@@ -237,6 +248,7 @@ impl Stream {
         put_varint(out, self.entries_added);
         put_varint(out, self.blocks.len() as u64);
         self.blocks.iter().for_each(|block| block.encode(out));
+        self.encode_groups(out);
     }
 
     /// Reads a stream that [`Stream::encode`] wrote.
@@ -265,6 +277,7 @@ impl Stream {
             stream.block_bytes += block.memory_bytes();
             stream.blocks.push_back(block);
         }
+        stream.decode_groups(&mut reader)?;
         reader.finish()?;
         Ok(stream)
     }
