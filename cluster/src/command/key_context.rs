@@ -441,6 +441,16 @@ impl<'c> KeyContext<'c> {
         self.effects.changes > 0
     }
 
+    /// Reports a change of a consumer group. It is logged, but as in Redis no watcher learns of it.
+    pub fn changed_unwatched(&mut self, key: &[u8]) {
+        self.effects.changed(self.slot_of(key), key);
+    }
+
+    /// Returns true if a command that reads may also change a key. On a replica it may not.
+    pub fn may_change(&self) -> bool {
+        !self.clock.keeps_expired
+    }
+
     /// Records an effect on a key, for keyspace events.
     #[inline]
     fn touched(&mut self, key: &[u8], touch: Touch) {

@@ -24,6 +24,7 @@ pub mod expiry_options;
 pub mod float;
 pub mod geo;
 pub mod hash;
+pub mod hyperloglog;
 pub mod key_context;
 pub mod keys;
 pub mod list;

@@ -14,6 +14,7 @@ static GROUPS: &[&[KeysCommand]] = &[
     super::sorted_set::COMMANDS,
     super::geo::COMMANDS,
     super::stream::COMMANDS,
+    super::hyperloglog::COMMANDS,
 ];
 
 /// Longest name, bytes. A request's name is copied into a buffer of this size, in lower case.
@@ -25,6 +26,12 @@ static TABLE: LazyLock<Table<&KeysCommand>> =
 /// The command on keys with this name. Upper and lower case are equal.
 pub fn find(name: &[u8]) -> Option<&'static KeysCommand> {
     TABLE.find(name).copied()
+}
+
+/// The command that runs a request of the log. Some of these exist only there.
+pub fn find_logged(name: &[u8]) -> Option<&'static KeysCommand> {
+    let only_logged = &super::stream::DELIVERED;
+    find(name).or_else(|| name.eq_ignore_ascii_case(only_logged.spec.name.as_bytes()).then_some(only_logged))
 }
 
 /// All commands on keys.

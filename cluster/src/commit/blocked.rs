@@ -13,6 +13,7 @@ use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::{Args, Clock, CommandSpec, Reply, Request, flag, table};
 use crate::keyspace::blocked::{BlockedClient, Wake};
 use crate::keyspace::database::Database;
+use crate::keyspace::value::Value;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 
@@ -55,6 +56,7 @@ pub(super) fn enqueue(
         protocol,
         wake: Mutex::new(Some(sender)),
         retries: slot.is_none(),
+        in_group: spec.name == "xreadgroup",
     });
     for key in &wait.keys {
         locks.partition(slot.unwrap_or_else(|| Slot::of_key(key)).partition()).blocked.add(key, &client);
@@ -67,6 +69,17 @@ pub fn leave(keyspace: &Keyspace, wait: &KeyWait) {
     for key in &wait.keys {
         keyspace.lock(Slot::of_key(key).partition()).blocked.remove(key, &wait.client);
     }
+}
+
+/// Returns true if a key that a client waited for holds no stream any more, and has not moved to another
+/// node.
+pub fn has_lost_stream(node: &Node, wait: &KeyWait) -> bool {
+    wait.keys.iter().any(|key| {
+        let slot = Slot::of_key(key);
+        let partition = node.keyspace.lock(slot.partition());
+        let value = partition.find(slot, key).and_then(|position| partition.at(slot, position)?.as_object());
+        !matches!(value, Some(Value::Stream(_))) && node.view.is_mine(slot) && !node.replication.is_replica()
+    })
 }
 
 /// Serves the clients that wait for keys that are ready now, in the order in which they came.
@@ -119,6 +132,7 @@ fn serve_one(
     if let Err(error) = result {
         reply.cut();
         reply.error(&error);
+        node.stats.failed(&error);
     }
     note(node, locks, effects, (&command.spec, args));
     node.stats.unblocked();

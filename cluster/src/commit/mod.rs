@@ -24,7 +24,7 @@ pub mod route;
 
 use shared::slot::Slot;
 
-pub use self::blocked::{KeyWait, leave};
+pub use self::blocked::{KeyWait, has_lost_stream, leave};
 pub use self::globals::change_global;
 pub use self::moving::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
 pub use self::removal::{empty, evict, expire_key, forget, forget_all, remove_expired};
@@ -36,7 +36,7 @@ use self::route::Route;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, Group, Reply, Request, flag};
 use crate::keyspace::blocked::Wake;
 use crate::keyspace::database::Database;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
@@ -72,7 +72,8 @@ pub fn run(
         check_on_replica(node, spec)?;
     }
     // During a pause, not even a read changes the data.
-    let keeps_expired = replica || node.clients.paused().is_some() && spec.has(flag::READ);
+    let keeps_expired =
+        replica || spec.has(flag::READ) && (node.clients.paused().is_some() || cannot_cache(node, spec));
     let clock = Clock { keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
@@ -180,11 +181,12 @@ impl Transaction<'_> {
         self.effects.next_command();
         sample(self.node, self.effects, (spec, &args), self.clock);
         let reads = !spec.has(flag::WRITE);
+        let keeps_expired = self.clock.keeps_expired || reads && cannot_cache(self.node, spec);
         let context = KeyContext::new(
             self.locks,
             self.effects,
             self.slot,
-            self.clock,
+            Clock { keeps_expired, ..self.clock },
             (reads, false),
             &self.node.pubsub,
         );
@@ -205,6 +207,12 @@ fn sample(node: &Node, effects: &mut PendingEffects, (spec, args): (&CommandSpec
     {
         spec.keys.each(args, &mut |index| node.hot_keys.count(args.at(index), ratio, clock.now_ms));
     }
+}
+
+/// Returns true for PFCOUNT while the log takes no writes. It must still answer, but cannot cache its result.
+#[inline]
+fn cannot_cache(node: &Node, spec: &CommandSpec) -> bool {
+    spec.group == Group::HyperLogLog && node.log.check().is_err()
 }
 
 /// Refuses a write on a replica, and a read while a full sync replaces its data.

@@ -192,7 +192,7 @@ pub static ROWS: &[Row] = &[
     Row("hash-max-listpack-value", Memory(i64::MAX as u64), "64", Live, Tuning(FIXED_FORMS)),
     Row("hash-seed", Text, "", Start, Missing("each process has its own order of SCAN; CLUSTERSCAN goes on over a failover")),
     Row("hide-user-data-from-log", Bool, "yes", Live, Tuning(NO_CRASH_LOG)),
-    Row("hll-sparse-max-bytes", Memory(i64::MAX as u64), "3000", Live, Tuning("there are no HyperLogLogs")),
+    Row("hll-sparse-max-bytes", Memory(i64::MAX as u64), "3000", Live, Tuning(FIXED_FORMS)),
     Row("hotkeys-sample-ratio", Int(0, 1_000_000), "0", Live, Works),
     Row("http-port", Int(0, 65_535), "0", Start, Works),
     Row("hz", Int(0, I32), "10", Live, Tuning(NO_HZ)),

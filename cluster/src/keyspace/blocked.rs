@@ -27,6 +27,8 @@ pub enum Wake {
     /// The client must run its command again itself, because its keys are behind several locks, or because a
     /// key or slot has moved.
     Retry,
+    /// The value of a key that the client cannot do without was removed. It may have been replaced.
+    Removed,
 }
 
 /// A client that waits for keys. The queue of each of its keys has it.
@@ -43,6 +45,8 @@ pub struct BlockedClient {
     pub wake: Mutex<Option<oneshot::Sender<Wake>>>,
     /// True if its keys are behind several locks, which happens only on a node without cluster mode.
     pub retries: bool,
+    /// True if it waits in a consumer group, which ends with the value of its key.
+    pub in_group: bool,
 }
 
 impl BlockedClient {
@@ -91,6 +95,15 @@ impl BlockedClients {
     /// Returns the clients that wait for a key, in the order in which they came.
     pub fn of(&self, key: &[u8]) -> Vec<Arc<BlockedClient>> {
         self.keys.get(key).into_iter().flatten().cloned().collect()
+    }
+
+    /// Wakes the clients that wait in a consumer group of a key whose value is removed.
+    pub fn value_removed(&self, key: &[u8]) {
+        if self.has(key) {
+            for client in self.of(key).iter().filter(|client| client.in_group) {
+                client.wake(Wake::Removed);
+            }
+        }
     }
 
     /// Returns the keys that clients wait for.

@@ -201,6 +201,9 @@ impl Partition {
         self.memory -= entry.memory();
         self.volatile -= usize::from(entry.deadline() != NEVER);
         self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
+        if entry.as_object().is_some() {
+            self.blocked.value_removed(entry.key());
+        }
         Some(entry)
     }
 
@@ -230,6 +233,7 @@ impl Partition {
             Entry::Object(_) => {
                 self.expiring_hashes.forget(slot, entry, self.hasher);
                 *entry = Entry::string(key, value, new, clock);
+                self.blocked.value_removed(key);
             }
         }
         let now = entry.memory();
@@ -392,6 +396,7 @@ impl Partition {
             .for_each(|key| self.watched.changed(key));
         self.tracked.invalidate_slots(|_| true);
         self.expiring_hashes = ExpiringHashes::default();
+        self.blocked.keys().for_each(|key| self.blocked.value_removed(key));
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
         self.sizes.clear();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
@@ -410,6 +415,7 @@ impl Partition {
             self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
             self.watched.changed(entry.key());
             self.expiring_hashes.forget(slot, entry, self.hasher);
+            self.blocked.value_removed(entry.key());
         }
         table
     }

@@ -158,7 +158,8 @@ impl KeyspaceReplay<'_> {
             locks.partition(slot.partition()).swap_databases(slot, database(1)?, database(2)?);
             return Ok(());
         }
-        let Some(command) = table::find(args.at(0)).filter(|command| command.spec.takes(args.len())) else {
+        let Some(command) = table::find_logged(args.at(0)).filter(|command| command.spec.takes(args.len()))
+        else {
             return Err(format!("no command on keys is called {name}"));
         };
         out.clear();

@@ -21,7 +21,7 @@ use super::scratch::Scratch;
 use super::session::{Replies, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag, stream};
 use crate::commit::route::{self, ClientFlags, Route};
 use crate::commit::{self, Outcome, eviction};
 use crate::config::Config;
@@ -423,10 +423,11 @@ impl<'b> RequestBatch<'b> {
         effects: &mut PendingEffects,
     ) -> Result<(Found, Route), CommandError> {
         let found = table::find(args.at(0)).ok_or_else(|| unknown(args))?;
-        let allowed = self.route(found, args, session).and_then(|route| {
-            self.has_room(found.spec, effects)?;
-            Ok((found, route))
-        });
+        let allowed =
+            self.route(found, args, session).and_then(|route| match self.has_room(found.spec, effects) {
+                Err(error) if !stream::needs_no_memory(args) => Err(error),
+                _ => Ok((found, route)),
+            });
         match &allowed {
             Ok((_, Route::Slot(slot)))
                 if session.forwarded.as_ref().is_some_and(|forwarded| forwarded.is_stuck(*slot)) =>

@@ -425,7 +425,7 @@ fn raw(args: &Args<'_>) -> Vec<u8> {
 
 /// True if a command may wait for keys.
 fn waits(spec: &CommandSpec, args: &Args<'_>) -> bool {
-    let options = || args.from(1).take_while(|word| !word.eq_ignore_ascii_case(b"streams"));
-    let blocks = || options().any(|word| word.eq_ignore_ascii_case(b"block"));
+    // A key or group with this name only costs a connection.
+    let blocks = || args.from(1).any(|word| word.eq_ignore_ascii_case(b"block"));
     spec.has(flag::BLOCKING) && (!spec.name.starts_with("xread") || blocks())
 }

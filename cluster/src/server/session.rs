@@ -61,6 +61,8 @@ pub struct Session {
     pub consistency: Consistency,
     /// Time since which its request waits for a slot in transfer.
     pub waiting_since: Option<Instant>,
+    /// The time at which the request began to wait for keys.
+    pub(super) blocked_since: Option<Instant>,
     /// Set if another node forwards requests over this connection (CLIENT PROXY).
     pub forwarded: Option<Box<ForwardedSession>>,
     /// True if its requests are forwarded whatever `cluster-proxy` says, because it cannot follow MOVED.
@@ -153,6 +155,7 @@ impl Session {
             asked_consistency: None,
             consistency: Consistency::One,
             waiting_since: None,
+            blocked_since: None,
             forwarded: None,
             always_forwards: false,
             written: Written::default(),
@@ -187,6 +190,7 @@ impl Session {
     /// Records that a request has ended, with or without a reply.
     #[inline]
     pub fn replied(&mut self) {
+        self.blocked_since = None;
         self.replies = match self.replies {
             Replies::SkipNext => Replies::Skip,
             Replies::Skip => Replies::On,

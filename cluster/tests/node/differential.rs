@@ -49,7 +49,7 @@ const COLLECTIONS: Suite = Suite {
 const STRINGS: Suite = Suite {
     templates: strings::TEMPLATES,
     keys: || {
-        let kinds = ["k", "o", "q", "g", "{tag}k"].into_iter();
+        let kinds = ["k", "o", "q", "g", "pf", "{tag}k"].into_iter();
         kinds.flat_map(|kind| (0..4).map(move |number| format!("{kind}{number}"))).collect()
     },
 };

@@ -22,6 +22,12 @@ fn samples() -> Vec<(Vec<String>, &'static str)> {
         (vec!["ZADD key 1.5 a -inf b 3 c".into()], "ZRANGE key 0 -1 WITHSCORES"),
         (many("ZADD", &|number| format!("{number}.25 member{number}")), "ZRANGE key 0 -1 WITHSCORES"),
         (many("XADD", &|number| format!("{}-1 field {number}", number + 1)), "XRANGE key - +"),
+        (
+            ["XADD key 1 f v", "XGROUP CREATE key g 0", "XREADGROUP GROUP g c STREAMS key >"]
+                .map(Into::into)
+                .into(),
+            "XINFO STREAM key FULL",
+        ),
         (vec!["PFADD key a".into(), "SETBIT key 7000 1".into()], "GET key"),
     ]
 }
@@ -46,7 +52,7 @@ fn a_value_of_every_type_comes_back_from_its_dump_here_and_elsewhere() {
         here.say("DEL key");
         for line in &makes {
             let made = here.say(line);
-            assert!(!made.starts_with('-') || line.starts_with("PFADD"), "{line}: {made}");
+            assert!(!made.starts_with('-'), "{line}: {made}");
         }
         let before = items(here.call(&reads.split(' ').collect::<Vec<_>>()));
         let dump = here.call(&["DUMP", "key"]).text;

@@ -16,6 +16,7 @@
 //! - [`conditions`]: writes that depend on the present value. [`consistency`]: the setting of that name.
 //! - [`databases`]: numbered databases.
 //! - [`field_expiry`]: hash fields that expire, and other commands that Redis 7.0 lacks.
+//! - [`consumer_groups`], [`hyperloglogs`]: these families, beyond the random commands.
 //! - [`http`]: the HTTP port. [`invalidation`]: removals by pattern. [`hot_keys`]: HOTKEYS.
 //! - [`tracking`]: CLIENT TRACKING. [`near_cache`]: its client in `shared`. [`compression`]: long strings.
 //! - [`expiring`], [`eviction`], [`full_disk`], [`broken_disk`], [`recovery`], [`bad_input`]: limits, damage,
@@ -57,6 +58,7 @@ mod compression;
 mod conditions;
 mod configuration;
 mod consistency;
+mod consumer_groups;
 mod contents;
 mod databases;
 mod differential;
@@ -70,6 +72,7 @@ mod from_redis;
 mod full_disk;
 mod hot_keys;
 mod http;
+mod hyperloglogs;
 mod info;
 mod invalidation;
 mod ioredis;

@@ -33,6 +33,7 @@ const KEYS: &[(&str, usize, &str)] = &[
     ("k", 4, "SET K abc"),
     ("q", 3, "SET K abcab"),
     ("g", 2, "SET K 1.5"),
+    ("pf", 3, "PFADD K m0"),
     ("o", 3, "RPUSH K v0 v1"),
     ("{tag}none", 4, ""),
 ];

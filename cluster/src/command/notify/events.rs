@@ -31,6 +31,11 @@ impl Event {
     pub(crate) const FIELDS_EXPIRED: Event = event(Class::Expired, "hexpired");
     /// A command gave fields a deadline that had passed.
     pub(crate) const FIELDS_TOO_LATE: Event = event(Class::Hash, "hexpired");
+
+    /// Creates an event of the class of streams.
+    pub(crate) const fn stream(name: &'static str) -> Event {
+        event(Class::Stream, name)
+    }
 }
 
 /// Commands that change a value, with their events. `del` follows if nothing of the value is left.
@@ -68,6 +73,8 @@ const CHANGES: &[(&str, Event)] = &[
     ("msetex", event(Class::String, "set")),
     ("msetnx", event(Class::String, "set")),
     ("persist", event(Class::Generic, "persist")),
+    ("pfadd", event(Class::String, "pfadd")),
+    ("pfmerge", event(Class::String, "pfadd")),
     ("psetex", event(Class::String, "set")),
     ("restore", event(Class::Generic, "restore")),
     ("restore-asking", event(Class::Generic, "restore")),

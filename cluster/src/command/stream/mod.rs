@@ -1,26 +1,35 @@
-//! Commands on streams. There are no consumer groups yet, so their commands are unknown.
+//! Commands on streams.
 //!
 //! # Layout
 //!
 //! - [`add`]: XADD and XTRIM.
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
 //! - [`info`]: the command XINFO.
+//! - Consumer groups. [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING.
+//!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as the log gets them.
 
 mod add;
+mod claim;
+mod delivery;
+mod group;
 mod info;
+mod pending;
 mod read;
+mod read_group;
 
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
 use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply};
+use crate::keyspace::database::Database;
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{Entry, StreamId};
+use crate::keyspace::value::stream::{self, Entry, StreamId};
 
 type Done = Result<(), CommandError>;
 
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
 const ADD: u32 = WRITE | DENY_OOM | FAST;
-const WAITS: u32 = READ | BLOCKING | MOVABLE_KEYS;
+const WAITS: u32 = BLOCKING | MOVABLE_KEYS;
+const AFTER_STREAMS: KeySpec = KeySpec::Found { find: read::keys, shown: 0 };
 
 const STREAM: Group = Group::Stream;
 
@@ -33,10 +42,28 @@ pub const COMMANDS: &[KeysCommand] = &[
     STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries of a stream.", xlen),
     STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids.", read::xrange),
     STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids, last first.", read::xrevrange),
-    STREAM.row("xread", -4, WAITS, KeySpec::Found { find: read::keys, shown: 0 }, "5.0.0", "Returns entries behind an id, waiting for some.", read::xread),
+    STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries behind an id, waiting for some.", read::xread),
     STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Tells about a stream.", info::xinfo),
     STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "5.0.0", "Sets the last id of a stream.", xsetid),
+    STREAM.row("xgroup", -2, WRITE | DENY_OOM, SECOND, "5.0.0", "Creates and removes consumer groups and their consumers.", group::xgroup),
+    STREAM.row("xreadgroup", -7, WRITE | WAITS, AFTER_STREAMS, "5.0.0", "Delivers entries to a consumer of a group, waiting for some.", read_group::xreadgroup),
+    STREAM.row("xack", -4, WRITE | FAST, ONE_KEY, "5.0.0", "Acknowledges entries that a group has read.", pending::xack),
+    STREAM.row("xpending", -3, READ, ONE_KEY, "5.0.0", "Returns the entries that a group has not acknowledged.", pending::xpending),
+    STREAM.row("xclaim", -6, WRITE | FAST, ONE_KEY, "5.0.0", "Gives pending entries to another consumer.", claim::xclaim),
+    STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "6.2.0", "Gives entries that have long been pending to another consumer.", claim::xautoclaim),
 ];
+
+/// A command that only the log has.
+#[rustfmt::skip]
+pub(super) static DELIVERED: KeysCommand =
+    STREAM.row("xdelivered", -9, WRITE, ONE_KEY, "", "Applies the result of a read or claim.", delivery::xdelivered);
+
+/// Returns true if a request may run without free memory although its row has [`DENY_OOM`]. The subcommands
+/// of XGROUP share one row.
+#[cold]
+pub fn needs_no_memory(args: &Args<'_>) -> bool {
+    args.is(0, "xgroup") && !args.is(1, "create") && !args.is(1, "createconsumer")
+}
 
 const INVALID_ID: CommandError =
     CommandError::text("ERR Invalid stream ID specified as stream command argument");
@@ -44,6 +71,45 @@ const INVALID_ID: CommandError =
 /// Parses the argument at `at` as an id. `missing` is its sequence number if there is none.
 fn id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError> {
     args.get(at).and_then(|text| StreamId::parse(text, missing)).ok_or(INVALID_ID)
+}
+
+/// Returns a stream and one of its groups. `ending` is the end of the error if either is missing.
+fn find_group<'c>(
+    context: &'c mut KeyContext<'_>,
+    key: &[u8],
+    name: &[u8],
+    ending: &str,
+) -> Result<(&'c Stream, &'c stream::Group), CommandError> {
+    let found = context.find::<Stream>(key)?.and_then(|stream| Some((stream, stream.groups().get(name)?)));
+    found.ok_or_else(|| no_key_or_group(key, name, ending))
+}
+
+fn no_key_or_group(key: &[u8], group: &[u8], ending: &str) -> CommandError {
+    let [key, group] = [Database::split(key).1, group].map(String::from_utf8_lossy);
+    CommandError::owned(format!("NOGROUP No such key '{key}' or consumer group '{group}'{ending}"))
+}
+
+fn no_group(key: &[u8], group: &[u8]) -> CommandError {
+    let [key, group] = [Database::split(key).1, group].map(String::from_utf8_lossy);
+    CommandError::owned(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
+}
+
+/// Returns the error for options that a subcommand does not take.
+fn wrong_options(container: &str, args: Args<'_>) -> CommandError {
+    let name = String::from_utf8_lossy(args.at(1));
+    CommandError::owned(format!(
+        "ERR unknown subcommand or wrong number of arguments for '{name}'. Try {container} HELP."
+    ))
+}
+
+fn answer_help(lines: &[&str], reply: &mut Reply<'_>) -> Done {
+    reply.array(lines.len());
+    lines.iter().for_each(|line| reply.simple(line));
+    Ok(())
+}
+
+fn answer_number(number: u64, reply: &mut Reply<'_>) {
+    reply.int(i64::try_from(number).unwrap_or(i64::MAX));
 }
 
 fn answer_entry(entry: Entry<'_>, reply: &mut Reply<'_>) {
@@ -69,8 +135,7 @@ fn answer_entries<'s>(entries: impl Iterator<Item = Entry<'s>>, reply: &mut Repl
 }
 
 fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let len = context.find(args.at(1))?.map_or(0, Stream::len);
-    reply.int(i64::try_from(len).unwrap_or(i64::MAX));
+    answer_number(context.find(args.at(1))?.map_or(0, Stream::len), reply);
     Ok(())
 }
 

@@ -1,12 +1,14 @@
 //! XRANGE, XREVRANGE and XREAD.
 
+use std::ops::Range;
+
 use super::{Done, INVALID_ID, answer_entries, id};
 use crate::command::{Args, CommandError, KeyContext, Reply, Request};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
 /// Parses one end of a range: an id, `-` or `+`. `(` before an id excludes it, which the second result says.
-fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
+pub(super) fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
     match text {
         b"-" => Ok((StreamId::MIN, false)),
         b"+" => Ok((StreamId::MAX, false)),
@@ -17,14 +19,20 @@ fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
     }
 }
 
-fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Done {
-    let (low, high) = if reverse { (3, 2) } else { (2, 3) };
-    let (start, start_exclusive) = bound(args.at(low), 0)?;
+/// Parses both ends of a range. Returns the first and the last id that belong to it.
+pub(super) fn interval(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId), CommandError> {
+    let (start, start_exclusive) = bound(start, 0)?;
     let start = if start_exclusive { start.next() } else { Some(start) };
     let start = start.ok_or(CommandError::text("ERR invalid start ID for the interval"))?;
-    let (end, end_exclusive) = bound(args.at(high), u64::MAX)?;
+    let (end, end_exclusive) = bound(end, u64::MAX)?;
     let end = if end_exclusive { end.previous() } else { Some(end) };
     let end = end.ok_or(CommandError::text("ERR invalid end ID for the interval"))?;
+    Ok((start, end))
+}
+
+fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Done {
+    let (low, high) = if reverse { (3, 2) } else { (2, 3) };
+    let (start, end) = interval(args.at(low), args.at(high))?;
     let mut count = None;
     let mut at = 4;
     while at < args.len() {
@@ -55,20 +63,27 @@ pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mu
     range(context, args, true, reply)
 }
 
-/// Arguments of XREAD.
-struct Query {
+/// Arguments of XREAD and XREADGROUP.
+pub(super) struct Query {
     /// Most entries of each stream; 0 means no limit.
     count: usize,
     /// `None` if the command must not wait. Otherwise the timeout, milliseconds, where `None` means forever.
-    block: Option<Option<u64>>,
+    pub(super) block: Option<Option<u64>>,
     /// Index of the first key. The ids follow after the keys.
     first: usize,
-    streams: usize,
+    /// Number of keys.
+    pub(super) streams: usize,
+    /// Index of the name of the group. That of the consumer follows.
+    pub(super) group: Option<usize>,
+    /// False with NOACK.
+    pub(super) acknowledges: bool,
 }
 
 impl Query {
-    fn parse(args: Args<'_>) -> Result<Query, CommandError> {
-        let mut query = Query { count: 0, block: None, first: 0, streams: 0 };
+    /// Parses the arguments. `in_group` is true for XREADGROUP.
+    pub(super) fn parse(args: Args<'_>, in_group: bool) -> Result<Query, CommandError> {
+        let mut query =
+            Query { count: 0, block: None, first: 0, streams: 0, group: None, acknowledges: true };
         let mut at = 1;
         while at < args.len() {
             let more = args.len() - 1 - at;
@@ -87,6 +102,11 @@ impl Query {
                 }
                 query.streams = more / 2;
                 return Ok(query);
+            } else if in_group && more > 1 && args.is(at, "group") {
+                query.group = Some(at + 1);
+                at += 2;
+            } else if in_group && args.is(at, "noack") {
+                query.acknowledges = false;
             } else if more > 1 && args.is(at, "group") {
                 return Err(CommandError::text(
                     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
@@ -103,15 +123,27 @@ impl Query {
         Err(CommandError::Syntax)
     }
 
-    /// Returns the ids after which entries are wanted. `$` is the last id of the stream now.
+    /// Returns the indexes of the keys.
+    pub(super) fn keys(&self) -> Range<usize> {
+        self.first..self.first + self.streams
+    }
+
+    /// Returns the most entries of each stream.
+    pub(super) fn most(&self) -> usize {
+        if self.count == 0 { usize::MAX } else { self.count }
+    }
+
+    /// Returns the ids after which entries are wanted. `$` is the last id of the stream now, and `+` the id
+    /// before it.
     fn ids(&self, context: &mut KeyContext<'_>, args: Args<'_>) -> Result<Vec<StreamId>, CommandError> {
         let mut ids = Vec::with_capacity(self.streams);
-        for key in self.first..self.first + self.streams {
+        for key in self.keys() {
             let at = key + self.streams;
             let last = context.find::<Stream>(args.at(key)).map(|stream| stream.map(Stream::last_id));
             let last = context.or_pass_over(last)?;
             ids.push(match args.at(at) {
                 b"$" => last.unwrap_or(StreamId::MIN),
+                b"+" => last.and_then(StreamId::previous).unwrap_or(StreamId::MIN),
                 b">" => {
                     return Err(CommandError::text(
                         "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
@@ -130,7 +162,7 @@ fn timeout(args: Args<'_>, at: usize) -> Result<Option<u64>, CommandError> {
     Ok((ms > 0).then_some(ms))
 }
 
-/// Finds the keys of XREAD: the first half of the arguments after STREAMS.
+/// Finds the keys of XREAD and XREADGROUP: the first half of the arguments after STREAMS.
 pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 1;
     while at < args.len() {
@@ -138,17 +170,20 @@ pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
             let streams = (args.len() - at - 1) / 2;
             return (at + 1..=at + streams).for_each(found);
         }
-        // The argument of BLOCK and COUNT may be any word, even STREAMS.
-        at += if args.is(at, "block") || args.is(at, "count") { 2 } else { 1 };
+        // The argument of an option may be any word, even STREAMS.
+        at += match () {
+            () if args.is(at, "group") => 3,
+            () if args.is(at, "block") || args.is(at, "count") => 2,
+            () => 1,
+        };
     }
 }
 
 pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let query = Query::parse(args)?;
+    let query = Query::parse(args, false)?;
     let ids = query.ids(context, args)?;
-    let keys = query.first..query.first + query.streams;
     let mut ready = Vec::with_capacity(query.streams);
-    for (key, id) in keys.clone().zip(&ids) {
+    for (key, id) in query.keys().zip(&ids) {
         let stream: Result<Option<&Stream>, _> = context.find(args.at(key));
         let start = stream.map(|stream| {
             let start = id.next()?;
@@ -164,22 +199,27 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
         return Ok(());
     }
     context.reads(false);
-    let most = if query.count == 0 { usize::MAX } else { query.count };
-    if reply.resp3() {
-        reply.map(ready.len())
-    } else {
-        reply.array(ready.len())
-    }
+    answer_streams(ready.len(), reply);
     for (key, start) in ready {
-        if !reply.resp3() {
-            reply.array(2);
-        }
-        reply.key(args.at(key));
+        answer_key(args.at(key), reply);
         if let Some(stream) = context.find::<Stream>(args.at(key))? {
-            answer_entries(stream.range(start, StreamId::MAX).take(most), reply);
+            answer_entries(stream.range(start, StreamId::MAX).take(query.most()), reply);
         }
     }
     Ok(())
+}
+
+/// Begins the reply of XREAD or XREADGROUP. [`answer_key`] and entries must follow for this many streams.
+pub(super) fn answer_streams(streams: usize, reply: &mut Reply<'_>) {
+    if reply.resp3() { reply.map(streams) } else { reply.array(streams) }
+}
+
+/// Begins the part of one stream in such a reply.
+pub(super) fn answer_key(key: &[u8], reply: &mut Reply<'_>) {
+    if !reply.resp3() {
+        reply.array(2);
+    }
+    reply.key(key);
 }
 
 /// Waits for new entries. The waiting request contains an id for each `$`, because `$` means the last id when
@@ -189,9 +229,5 @@ fn wait(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query, ids: &[Stre
     let words: Vec<&[u8]> =
         args.from(0).take(query.first + query.streams).chain(ids.iter().map(String::as_bytes)).collect();
     let again = Request::of(words.into_iter());
-    context.block_on_keys(
-        (query.first..query.first + query.streams).map(|at| args.at(at)),
-        timeout,
-        Some(again),
-    );
+    context.block_on_keys(query.keys().map(|at| args.at(at)), timeout, Some(again));
 }

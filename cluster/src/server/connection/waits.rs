@@ -8,10 +8,11 @@ use std::task::{Poll, ready};
 
 use persistence::Appended;
 use shared::resp::write;
-use shared::rt::time::{self, Duration};
+use shared::rt::time::{self, Duration, Instant};
 use tokio::sync::oneshot;
 
 use super::{CloseReason, Connection, READ_BYTES, Suspend};
+use crate::command::{Args, CommandError};
 use crate::commit::{self, KeyWait};
 use crate::keyspace::blocked::Wake;
 use crate::node::clients::Client;
@@ -22,6 +23,7 @@ use crate::pubsub::outbox::Taken;
 use crate::replication::feed::{self, ReplicaState};
 use crate::server::barrier::{self, Barrier, ReplyDependencies};
 use crate::server::blocked::BlockedOn;
+use crate::server::command::table;
 use crate::server::dispatch::BatchOutcome;
 use crate::server::session::Replies;
 use crate::slot_migration;
@@ -192,6 +194,9 @@ impl Connection {
         let (unblock, unblocked) = oneshot::channel();
         *self.session.client.unblock.lock() = Some(unblock);
         let timeout = wait.timeout_ms.map(Duration::from_millis);
+        // A request that was woken in vain waits only for the rest of its time.
+        let began = *self.session.blocked_since.get_or_insert_with(Instant::now);
+        let timeout = timeout.map(|timeout| timeout.saturating_sub(began.elapsed()));
         let woken = async {
             let late = async {
                 match timeout {
@@ -223,12 +228,23 @@ impl Connection {
                     dependencies
                         .wrote(Appended { generation, backpressure: false }, node.config().appendfsync);
                 }
+                if reply.starts_with(b"-") {
+                    self.count_failed(&wait);
+                }
                 self.reply(&reply);
                 let consistency = self.session.consistency;
                 self.note_unsent(dependencies.unsent(consistency));
                 self.wait_for_barriers(dependencies.barriers(&node, consistency, None)).await?;
             }
-            Some(Wake::Retry) => {
+            Some(Wake::Removed) if commit::has_lost_stream(&node, &wait) => {
+                let error = CommandError::text("UNBLOCKED the stream key no longer exists");
+                node.stats.failed(&error);
+                self.count_failed(&wait);
+                let mut reply = Vec::new();
+                write::error(&mut reply, &error.to_string());
+                self.reply(&reply);
+            }
+            Some(Wake::Retry | Wake::Removed) => {
                 // The request goes back to the front of the input, and runs again with all locks that it
                 // needs.
                 let mut input = wait.request();
@@ -247,6 +263,13 @@ impl Connection {
             }
         }
         Ok(())
+    }
+
+    /// Counts a failed call of the command that waited.
+    fn count_failed(&self, wait: &KeyWait) {
+        if let Some(found) = table::find(Args::new(&wait.client.request, &wait.client.words, &[]).at(0)) {
+            self.node.stats.command_failed(found.index);
+        }
     }
 
     /// Waits for a future. Meanwhile pushed messages are sent and requests are read, but not run, and the

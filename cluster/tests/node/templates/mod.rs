@@ -16,12 +16,16 @@
 //! - `@n`: a count. `@c`: a positive or negative count.
 //! - `@b`: a limit for scores. `@e`: a limit for members. `@r`: a limit for ids.
 //! - `@id`: an id of a stream. `@t`: a short time to wait.
+//! - `@j`: a stream with groups. `@gr`: a group. `@co`: a consumer. `@new`: the next id. `@old`: a recent
+//!   one.
+//! - `@pf`: a HyperLogLog.
 //! - `@places`: a key with places. `@point`: two coordinates. `@place`: those and a member. `@far`: a length
 //!   with its unit.
 //! - `@fv*520`: 520 pairs.
 
 pub(crate) mod collections;
 pub(crate) mod geo;
+pub(crate) mod groups;
 pub(crate) mod strings;
 pub(crate) mod valkey;
 
@@ -133,6 +137,15 @@ impl Generator {
             "o" => self.any_key(1),
             "w" => return self.number_or_value(words),
             "a" | "p" => format!("{{tag}}{token}{}", self.below(2)),
+            "j" => format!("j{}", self.below(2)),
+            "gr" => format!("g{}", self.skewed(1, 3)),
+            "co" => format!("c{}", self.below(3)),
+            "new" => {
+                self.next_id += 1;
+                format!("{}-0", self.next_id)
+            }
+            "old" => format!("{}-0", self.next_id.saturating_sub(self.rng.below(16))),
+            "pf" => format!("pf{}", self.below(3)),
             "g" => format!("g{}", self.below(2)),
             "q" => format!("q{}", self.below(3)),
             "u" => (0..self.below(16)).map(|_| ['a', 'b', 'c'][self.below(3)]).collect(),

@@ -1,4 +1,4 @@
-//! Commands on strings, bits, keys of any type, and deadlines.
+//! Commands on strings, bits, HyperLogLogs, keys of any type, and deadlines.
 
 pub(crate) const TEMPLATES: &str = "
 set @k @w | set @k @w | set @k @w nx | set @k @w xx | set @k @w get | set @k @w nx get | set @k @w xx get | set @k @w ex @sec
@@ -20,6 +20,7 @@ bitfield @k overflow sat incrby @wide @n @much overflow fail incrby @wide @n @mu
 bitfield @k overflow sat set @wide @n @much overflow fail set @wide @n @much | bitfield @k overflow foo get u8 0 | bitfield @k | bitfield @k get u64 0
 bitfield @k get @wide @i | bitfield @k set i8 0 | bitfield_ro @k get @wide @n | bitfield_ro @k get i8 0 set i8 0 1 | bitfield_ro @o get u8 0
 set @q @u | set @q @u | lpush o0 @v | hset o1 @f @v | sadd o2 @m | zadd o2 @d @m | xadd o0 @id u @v | rpush @o @v @v
+pfadd @pf @num*20 | pfadd @pf @m | pfcount @pf | pfcount @pf @k | pfmerge @pf @pf @pf | getdel @pf
 del @k | del @k @k @o | unlink @k @o | exists @k @k @o | exists @k | touch @k @o | type @k | type @o | rename @k @k | rename @k @o | rename @o @o
 renamenx @k @k | renamenx @o @k | copy @k @k | copy @o @k | copy @k @k replace | copy @k @o db 0 replace | copy @k @k foo | copy @k @k db abc
 keys * | keys k? | keys {tag}* | keys [ko][0-2] | keys *[^1] | keys nosuch* | randomkey | dbsize | scan 0 count 10000

@@ -117,11 +117,12 @@ proptest! {
     }
 
     #[test]
-    fn a_flipped_byte_never_panics(at in 0usize..400, to: u8) {
+    fn a_flipped_byte_never_panics(at in 0usize..500, to: u8) {
         let mut stream = Stream::new();
         for n in 1..40 {
             stream.append(StreamId::new(n, 0), [(&b"u"[..], &b"value"[..])].into_iter());
         }
+        stream.add_group(b"g", group());
         let mut bytes = vec![];
         stream.encode(&mut bytes);
         let at = at % bytes.len();
@@ -130,6 +131,15 @@ proptest! {
             stream.range(StreamId::MIN, StreamId::MAX).for_each(|entry| entry.fields.for_each(drop));
         }
     }
+}
+
+fn group() -> Group {
+    let mut group = Group::new(StreamId::new(3, 0), Some(3));
+    for (ms, name) in [(1, b"a"), (2, b"b"), (3, b"a")] {
+        group.set_consumer(name, 1_000, None);
+        group.set_pending(StreamId::new(ms, 0), name, 900, 1);
+    }
+    group
 }
 
 fn log(entries: u64) -> Stream {

@@ -1,0 +1,75 @@
+//! PFDEBUG and PFSELFTEST.
+
+use super::estimator::{estimate, observe};
+use super::{Done, find, format, sparse};
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::entry::Deadline;
+
+/// The numbers of elements at which PFSELFTEST compares. They are few, because other clients wait meanwhile.
+const CHECKPOINTS: [i64; 6] = [1, 10, 100, 1_000, 10_000, 100_000];
+
+pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let value =
+        find(context, args.at(2))?.ok_or(CommandError::text("ERR The specified key does not exist"))?;
+    let dense = format::is_dense(value);
+    if args.is(1, "encoding") {
+        reply.simple(if dense { "dense" } else { "sparse" });
+    } else if args.is(1, "decode") {
+        if dense {
+            return Err(CommandError::text("ERR HLL encoding is not sparse"));
+        }
+        reply.bulk(describe(value)?.as_bytes());
+    } else if args.is(1, "todense") || args.is(1, "getreg") {
+        let mut value = value.to_vec();
+        let ranks = format::ranks(&value)?;
+        if !dense {
+            format::make_dense(&mut value)?;
+            context.set_string(args.at(2), &value, Deadline::Keep);
+        }
+        if args.is(1, "todense") {
+            reply.flag(!dense);
+        } else {
+            reply.array(ranks.len());
+            ranks.into_iter().for_each(|rank| reply.int(rank.into()));
+        }
+    } else {
+        let name = String::from_utf8_lossy(args.at(1));
+        return Err(CommandError::owned(format!("ERR Unknown PFDEBUG subcommand '{name}'")));
+    }
+    Ok(())
+}
+
+/// Lists the runs of a sparse value.
+fn describe(value: &[u8]) -> Result<String, CommandError> {
+    let mut runs = Vec::new();
+    sparse::each_run(value, |_, run| {
+        runs.push(match (run.rank, run.bytes) {
+            (0, 1) => format!("z:{}", run.registers),
+            (0, _) => format!("Z:{}", run.registers),
+            (rank, _) => format!("v:{rank},{}", run.registers),
+        });
+    })?;
+    Ok(runs.join(" "))
+}
+
+/// Adds the same elements to a sparse and a dense value. Both must have the same registers, and an estimate
+/// within 5 %.
+pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let (mut sparse, mut dense) = (format::empty(), format::empty());
+    format::make_dense(&mut dense)?;
+    let mut added = 0_i64;
+    for checkpoint in CHECKPOINTS {
+        for element in added..checkpoint {
+            let (register, rank) = observe(&element.to_le_bytes());
+            format::raise(&mut sparse, register, rank)?;
+            format::raise(&mut dense, register, rank)?;
+        }
+        added = checkpoint;
+        let ranks = format::ranks(&dense)?;
+        if ranks != format::ranks(&sparse)? || (estimate(&ranks)? - added).abs() > added / 20 {
+            return Err(CommandError::owned(format!("ERR TESTFAILED with {added} elements")));
+        }
+    }
+    reply.ok();
+    Ok(())
+}

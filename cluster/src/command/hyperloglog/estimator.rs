@@ -1,0 +1,97 @@
+//! The mathematics of a HyperLogLog. Each element has a register and a rank, and a register keeps the highest
+//! rank that it has seen.
+//!
+//! The estimate is the improved estimator of Otmar Ertl, "New cardinality estimation algorithms for
+//! HyperLogLog sketches" (2017), algorithm 6. Its standard error is 0.81 %.
+
+use std::f64::consts::LN_2;
+
+use super::CORRUPT;
+use crate::command::CommandError;
+
+/// Bits of a hash that choose the register.
+const REGISTER_BITS: u32 = 14;
+
+/// Number of registers.
+pub(super) const REGISTERS: usize = 1 << REGISTER_BITS;
+
+/// Rank of a hash whose other bits are all 0.
+const RANK_MAX: usize = (u64::BITS - REGISTER_BITS + 1) as usize;
+
+/// The seed with which Redis hashes elements.
+const SEED: u64 = 0xadc8_3b19;
+
+/// Returns the register of an element, and its rank: the position of the lowest 1 in the rest of its hash.
+pub(super) fn observe(element: &[u8]) -> (usize, u8) {
+    let hash = murmur_64a(element);
+    let rank = (hash >> REGISTER_BITS).trailing_zeros() as usize + 1;
+    (hash as usize % REGISTERS, rank.min(RANK_MAX) as u8)
+}
+
+/// Austin Appleby's MurmurHash64A, as it runs on a little-endian machine.
+fn murmur_64a(bytes: &[u8]) -> u64 {
+    const FACTOR: u64 = 0xc6a4_a793_5bd1_e995;
+    let fold = |word: u64| word ^ word >> 47;
+    let (words, rest) = bytes.as_chunks::<8>();
+    let mut hash = SEED ^ (bytes.len() as u64).wrapping_mul(FACTOR);
+    for word in words {
+        let word = fold(u64::from_le_bytes(*word).wrapping_mul(FACTOR)).wrapping_mul(FACTOR);
+        hash = (hash ^ word).wrapping_mul(FACTOR);
+    }
+    if !rest.is_empty() {
+        let word = rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));
+        hash = (hash ^ word).wrapping_mul(FACTOR);
+    }
+    fold(fold(hash).wrapping_mul(FACTOR))
+}
+
+/// Estimates the number of elements from the ranks of all registers.
+///
+/// # Errors
+///
+/// No element has one of these ranks, or the estimate does not fit into a reply.
+pub(super) fn estimate(ranks: &[u8]) -> Result<i64, CommandError> {
+    let mut histogram = [0_u32; 256];
+    for rank in ranks {
+        histogram[usize::from(*rank)] += 1;
+    }
+    let registers = REGISTERS as f64;
+    let share = |rank: usize| f64::from(histogram[rank]) / registers;
+    let highest = registers * tau(1.0 - share(RANK_MAX));
+    let sum = histogram[1..RANK_MAX].iter().rev().fold(highest, |sum, count| (sum + f64::from(*count)) * 0.5);
+    let estimate = 0.5 / LN_2 * registers * registers / (sum + registers * sigma(share(0)));
+    let possible = histogram[RANK_MAX + 1..].iter().all(|count| *count == 0) && estimate < i64::MAX as f64;
+    if possible { Ok(estimate.round() as i64) } else { Err(CORRUPT) }
+}
+
+/// The correction for the share of registers that are 0.
+fn sigma(share: f64) -> f64 {
+    if share == 1.0 {
+        return f64::INFINITY;
+    }
+    let (mut power, mut weight, mut sum) = (share, 1.0, share);
+    loop {
+        power *= power;
+        let next = sum + power * weight;
+        if next == sum {
+            return sum;
+        }
+        (sum, weight) = (next, weight * 2.0);
+    }
+}
+
+/// The correction for the share of registers that are below the highest rank.
+fn tau(share: f64) -> f64 {
+    if share == 0.0 || share == 1.0 {
+        return 0.0;
+    }
+    let (mut root, mut weight, mut sum) = (share, 1.0, 1.0 - share);
+    loop {
+        (root, weight) = (root.sqrt(), weight * 0.5);
+        let next = sum - (1.0 - root) * (1.0 - root) * weight;
+        if next == sum {
+            return sum / 3.0;
+        }
+        sum = next;
+    }
+}

@@ -1,0 +1,129 @@
+//! A HyperLogLog as a string.
+//!
+//! The header is `HYLL`, a byte for the form, three unused bytes, and the cached estimate in eight bytes,
+//! little-endian. The highest bit of the estimate says that it is out of date. The registers follow, in the
+//! [`sparse`] form or the dense one. That has six bits for each register, lowest bits first.
+//!
+//! All functions here need a value for which [`is_valid`] is true.
+
+use super::HEADER_BYTES;
+use super::estimator::REGISTERS;
+use super::sparse::{self, Raised};
+use crate::command::CommandError;
+
+const MAGIC: &[u8] = b"HYLL";
+const FORM_AT: usize = 4;
+const CACHE_AT: usize = 8;
+const DENSE: u8 = 0;
+const SPARSE: u8 = 1;
+const RANK_BITS: usize = 6;
+const RANK_MASK: u8 = (1 << RANK_BITS) - 1;
+const DENSE_BYTES: usize = HEADER_BYTES + REGISTERS * RANK_BITS / 8;
+
+/// Returns a value without elements.
+pub(super) fn empty() -> Vec<u8> {
+    let mut value = MAGIC.to_vec();
+    value.resize(HEADER_BYTES, 0);
+    value[FORM_AT] = SPARSE;
+    invalidate(&mut value);
+    sparse::put(&mut value, 0, REGISTERS);
+    value
+}
+
+/// Returns true if a string has the header of a HyperLogLog, and a length that fits its form.
+pub(super) fn is_valid(value: &[u8]) -> bool {
+    value.len() >= HEADER_BYTES
+        && value.starts_with(MAGIC)
+        && (value[FORM_AT] == SPARSE || is_dense(value) && value.len() == DENSE_BYTES)
+}
+
+pub(super) fn is_dense(value: &[u8]) -> bool {
+    value[FORM_AT] == DENSE
+}
+
+/// Returns the cached estimate, unless it is out of date.
+pub(super) fn cached(value: &[u8]) -> Option<i64> {
+    Some(i64::from_le_bytes(*value[CACHE_AT..].first_chunk()?)).filter(|count| *count >= 0)
+}
+
+pub(super) fn cache(value: &mut [u8], count: i64) {
+    value[CACHE_AT..HEADER_BYTES].copy_from_slice(&count.to_le_bytes());
+}
+
+/// Marks the cached estimate as out of date.
+pub(super) fn invalidate(value: &mut [u8]) {
+    value[HEADER_BYTES - 1] |= 0x80;
+}
+
+/// Returns the ranks of all registers, or an error for a damaged value.
+pub(super) fn ranks(value: &[u8]) -> Result<Vec<u8>, CommandError> {
+    let mut ranks = vec![0; REGISTERS];
+    merge_into(value, &mut ranks).map(|()| ranks)
+}
+
+/// Raises the ranks of all registers to those of a value. Returns an error for a damaged value.
+pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandError> {
+    if !is_dense(value) {
+        return sparse::merge_into(value, ranks);
+    }
+    // Three bytes hold four registers.
+    for (&[a, b, c], ranks) in value[HEADER_BYTES..].as_chunks().0.iter().zip(ranks.as_chunks_mut().0) {
+        let [first, second, third, fourth] = *ranks;
+        *ranks = [
+            first.max(a & RANK_MASK),
+            second.max((a >> 6 | b << 2) & RANK_MASK),
+            third.max((b >> 4 | c << 4) & RANK_MASK),
+            fourth.max(c >> 2),
+        ];
+    }
+    Ok(())
+}
+
+/// Raises a register to a rank. Returns true if it was lower, and an error for a damaged value.
+pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
+    if !is_dense(value) {
+        match sparse::raise(value, register, rank)? {
+            Raised::Not => return Ok(false),
+            Raised::Done => {
+                invalidate(value);
+                return Ok(true);
+            }
+            Raised::NeedsDense => make_dense(value)?,
+        }
+    }
+    Ok(raise_dense(value, register, rank))
+}
+
+/// Raises a register of a dense value to a rank. Returns true if it was lower.
+pub(super) fn raise_dense(value: &mut [u8], register: usize, rank: u8) -> bool {
+    let lower = put_higher(&mut value[HEADER_BYTES..], register, rank);
+    if lower {
+        invalidate(value);
+    }
+    lower
+}
+
+fn put_higher(dense: &mut [u8], register: usize, rank: u8) -> bool {
+    let (at, shift) = (register / 4 * 3, register % 4 * RANK_BITS);
+    let four = u32::from_le_bytes([dense[at], dense[at + 1], dense[at + 2], 0]);
+    let old = (four >> shift) as u8 & RANK_MASK;
+    if old < rank {
+        dense[at..at + 3].copy_from_slice(&(four ^ u32::from(old ^ rank) << shift).to_le_bytes()[..3]);
+    }
+    old < rank
+}
+
+/// Gives a value the dense form. Returns an error for a damaged value.
+pub(super) fn make_dense(value: &mut Vec<u8>) -> Result<(), CommandError> {
+    if is_dense(value) {
+        return Ok(());
+    }
+    let ranks = ranks(value)?;
+    value.truncate(HEADER_BYTES);
+    value.resize(DENSE_BYTES, 0);
+    value[FORM_AT] = DENSE;
+    for (register, rank) in ranks.into_iter().enumerate().filter(|(_, rank)| *rank > 0) {
+        put_higher(&mut value[HEADER_BYTES..], register, rank);
+    }
+    Ok(())
+}

@@ -1,0 +1,171 @@
+//! XCLAIM and XAUTOCLAIM: a consumer takes over pending entries.
+
+use super::delivery::Delivery;
+use super::read::interval;
+use super::{Done, answer_entries, answer_id, find_group, id};
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::value::Stream;
+use crate::keyspace::value::stream::StreamId;
+
+/// Entries that XAUTOCLAIM returns at most if there is no COUNT.
+const AUTOCLAIM_ENTRIES: usize = 100;
+
+/// Pending entries that XAUTOCLAIM looks at for each one that it may return.
+const ATTEMPTS_PER_ENTRY: usize = 10;
+
+/// Highest COUNT of XAUTOCLAIM, as in Redis.
+const AUTOCLAIM_ENTRIES_MAX: i64 = i64::MAX / 16;
+
+/// Options of XCLAIM.
+struct Options {
+    /// FORCE: entries of the stream are claimed although they are not pending.
+    forces: bool,
+    /// JUSTID: the reply has no fields, and the claim is no delivery.
+    only_ids: bool,
+    /// IDLE or TIME: the time of the delivery, Unix milliseconds.
+    delivered_ms: u64,
+    /// RETRYCOUNT.
+    deliveries: Option<u64>,
+    /// LASTID: the group has read at least up to here.
+    last_id: StreamId,
+}
+
+impl Options {
+    fn parse(args: Args<'_>, mut at: usize, now_ms: u64) -> Result<Options, CommandError> {
+        let mut options = Options {
+            forces: false,
+            only_ids: false,
+            delivered_ms: now_ms,
+            deliveries: None,
+            last_id: StreamId::MIN,
+        };
+        while at < args.len() {
+            let takes = |name: &str| args.is(at, name) && at + 1 < args.len();
+            let number = |name: &str| {
+                let invalid =
+                    |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
+                args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid)
+            };
+            // A time that cannot be is no error, because the clock of the client may differ.
+            if args.is(at, "force") {
+                options.forces = true;
+            } else if args.is(at, "justid") {
+                options.only_ids = true;
+            } else if takes("idle") {
+                options.delivered_ms =
+                    number("IDLE")?.and_then(|ms| now_ms.checked_sub(ms)).unwrap_or(now_ms);
+                at += 1;
+            } else if takes("time") {
+                // Replay has no clock to compare with.
+                let time = number("TIME")?.filter(|ms| *ms <= now_ms || now_ms == 0);
+                options.delivered_ms = time.unwrap_or(now_ms);
+                at += 1;
+            } else if takes("retrycount") {
+                options.deliveries = number("RETRYCOUNT")?;
+                at += 1;
+            } else if takes("lastid") {
+                options.last_id = id(args, at + 1, 0)?;
+                at += 1;
+            } else {
+                let word = String::from_utf8_lossy(args.at(at));
+                return Err(CommandError::owned(format!("ERR Unrecognized XCLAIM option '{word}'")));
+            }
+            at += 1;
+        }
+        Ok(options)
+    }
+}
+
+/// Parses the time for which an entry must have been pending, milliseconds.
+fn idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
+    let invalid = |_| CommandError::owned(format!("ERR Invalid min-idle-time argument for {command}"));
+    Ok(u64::try_from(args.int(4).map_err(invalid)?).unwrap_or(0))
+}
+
+pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let now_ms = context.now_ms();
+    let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
+    let idle_ms = idle_ms(args, "XCLAIM")?;
+    let ids: Vec<StreamId> = args.from(5).map_while(|word| StreamId::parse(word, 0)).collect();
+    let options = Options::parse(args, 5 + ids.len(), now_ms)?;
+    let seen_ms = now_ms.max(options.delivered_ms);
+    let mut delivery = Delivery::new([args.at(1), args.at(2), args.at(3)], group, seen_ms);
+    delivery.last_id = group.last_id.max(options.last_id);
+    delivery.delivered_ms = options.delivered_ms;
+    let mut claimed = Vec::new();
+    for id in ids {
+        let pending = group.pending().get(&id).map(|pending| (pending.delivered_ms, pending.deliveries));
+        if stream.entry(id).is_none() {
+            delivery.lost.extend(pending.map(|_| id));
+            continue;
+        }
+        // A request may name an entry twice.
+        let again = delivery.pending.get(&id).map(|deliveries| (options.delivered_ms, *deliveries));
+        let before = match again.or(pending) {
+            Some((delivered_ms, deliveries)) if now_ms.saturating_sub(delivered_ms) >= idle_ms => deliveries,
+            None if options.forces => 1,
+            _ => continue,
+        };
+        let deliveries = options.deliveries.unwrap_or(before.saturating_add(u64::from(!options.only_ids)));
+        delivery.pending.insert(id, deliveries);
+        delivery.active_ms = Some(seen_ms);
+        claimed.push(id);
+    }
+    answer_claimed(stream, &claimed, options.only_ids, reply);
+    delivery.commit(context)
+}
+
+pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let idle_ms = idle_ms(args, "XAUTOCLAIM")?;
+    let (start, _) = interval(args.at(5), b"+")?;
+    let (most, only_ids) = autoclaim_options(args)?;
+    let now_ms = context.now_ms();
+    let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
+    let mut delivery = Delivery::new([args.at(1), args.at(2), args.at(3)], group, now_ms);
+    let mut rest = group.pending().range(start..);
+    for (id, pending) in rest.by_ref().take(most.saturating_mul(ATTEMPTS_PER_ENTRY)) {
+        if stream.entry(*id).is_none() {
+            delivery.lost.push(*id);
+        } else if now_ms.saturating_sub(pending.delivered_ms) >= idle_ms {
+            delivery.pending.insert(*id, pending.deliveries.saturating_add(u64::from(!only_ids)));
+            delivery.active_ms = Some(now_ms);
+        }
+        if delivery.lost.len() + delivery.pending.len() == most {
+            break;
+        }
+    }
+    reply.array(3);
+    answer_id(rest.next().map_or(StreamId::MIN, |(id, _)| *id), reply);
+    answer_claimed(stream, &delivery.pending.keys().copied().collect::<Vec<_>>(), only_ids, reply);
+    answer_claimed(stream, &delivery.lost, true, reply);
+    delivery.commit(context)
+}
+
+/// Parses `[COUNT count] [JUSTID]`.
+fn autoclaim_options(args: Args<'_>) -> Result<(usize, bool), CommandError> {
+    let (mut most, mut only_ids) = (AUTOCLAIM_ENTRIES, false);
+    let mut at = 6;
+    while at < args.len() {
+        if args.is(at, "count") && at + 1 < args.len() {
+            at += 1;
+            let count = args.int(at).ok().filter(|count| (1..=AUTOCLAIM_ENTRIES_MAX).contains(count));
+            let count = count.and_then(|count| usize::try_from(count).ok());
+            most = count.ok_or(CommandError::text("ERR COUNT must be > 0"))?;
+        } else if args.is(at, "justid") {
+            only_ids = true;
+        } else {
+            return Err(CommandError::Syntax);
+        }
+        at += 1;
+    }
+    Ok((most, only_ids))
+}
+
+fn answer_claimed(stream: &Stream, ids: &[StreamId], only_ids: bool, reply: &mut Reply<'_>) {
+    if only_ids {
+        reply.array(ids.len());
+        ids.iter().for_each(|id| answer_id(*id, reply));
+    } else {
+        answer_entries(ids.iter().filter_map(|id| stream.entry(*id)), reply);
+    }
+}

@@ -1,0 +1,151 @@
+//! XGROUP: creates and removes groups and consumers.
+
+use super::delivery::Delivery;
+use super::read::bound;
+use super::{Done, answer_help, id, no_group, wrong_options};
+use crate::command::notify::Event;
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::value::Stream;
+use crate::keyspace::value::stream::{Group, StreamId};
+
+const HELP: &[&str] = &[
+    "XGROUP <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "CREATE <key> <groupname> <id|$> [MKSTREAM] [ENTRIESREAD <count>]",
+    "    Add a group that reads the entries after <id>. MKSTREAM creates a missing stream.",
+    "CREATECONSUMER <key> <groupname> <consumer>",
+    "    Add a consumer to a group.",
+    "DELCONSUMER <key> <groupname> <consumer>",
+    "    Remove a consumer with its pending entries.",
+    "DESTROY <key> <groupname>",
+    "    Remove a group.",
+    "SETID <key> <groupname> <id|$> [ENTRIESREAD <count>]",
+    "    Let a group go on after <id>.",
+    "HELP",
+    "    Print this help.",
+];
+
+const NO_KEY: CommandError = CommandError::text(
+    "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the \
+     MKSTREAM option to create an empty stream automatically.",
+);
+
+pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let name = String::from_utf8_lossy(args.at(1)).to_ascii_lowercase();
+    match (name.as_str(), args.len()) {
+        ("create", 5..) => create(context, args, reply),
+        ("setid", 5..) => set_id(context, args, reply),
+        ("destroy", 4) => destroy(context, args, reply),
+        ("createconsumer", 5) => create_consumer(context, args, reply),
+        ("delconsumer", 5) => delete_consumer(context, args, reply),
+        ("help", 2) => answer_help(HELP, reply),
+        ("create" | "setid" | "destroy" | "createconsumer" | "delconsumer" | "help", _) => {
+            Err(CommandError::Arity(format!("xgroup|{name}")))
+        }
+        _ => Err(CommandError::unknown_subcommand("xgroup", args.at(1))),
+    }
+}
+
+/// Parses the options after the id. Returns true for MKSTREAM, and the number after ENTRIESREAD.
+fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), CommandError> {
+    let (mut makes_stream, mut entries_read) = (false, None);
+    let mut at = 5;
+    while at < args.len() {
+        if creates && args.is(at, "mkstream") {
+            makes_stream = true;
+        } else if args.is(at, "entriesread") && at + 1 < args.len() {
+            at += 1;
+            entries_read = match args.int(at)? {
+                ..-1 => return Err(CommandError::text("ERR value for ENTRIESREAD must be positive or -1")),
+                count => u64::try_from(count).ok(),
+            };
+        } else {
+            return Err(wrong_options("XGROUP", args));
+        }
+        at += 1;
+    }
+    Ok((makes_stream, entries_read))
+}
+
+/// Returns the stream of a request, if it has the group.
+fn with_group<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c mut Stream, CommandError> {
+    let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
+    if stream.groups().contains_key(args.at(3)) { Ok(stream) } else { Err(no_group(args.at(2), args.at(3))) }
+}
+
+/// Reports a change that the log gets as the request came.
+fn changed(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
+    context.changed_unwatched(args.at(2));
+    context.event(args.at(2), Event::stream(event));
+}
+
+fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let (makes_stream, entries_read) = options(args, true)?;
+    let key = args.at(2);
+    let last_id = context.find::<Stream>(key)?.map(Stream::last_id);
+    if last_id.is_none() && !makes_stream {
+        return Err(NO_KEY);
+    }
+    if args.len() > 8 {
+        return Err(wrong_options("XGROUP", args));
+    }
+    let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { id(args, 4, 0)? };
+    if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), Group::new(after, entries_read)) {
+        return Err(CommandError::text("BUSYGROUP Consumer Group name already exists"));
+    }
+    if last_id.is_none() {
+        context.changed(key);
+    }
+    changed(context, args, "xgroup-create");
+    reply.ok();
+    Ok(())
+}
+
+fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let (_, entries_read) = options(args, false)?;
+    let stream = with_group(context, args)?;
+    if args.len() > 7 {
+        return Err(wrong_options("XGROUP", args));
+    }
+    let after = match args.at(4) {
+        b"$" => stream.last_id(),
+        end @ (b"-" | b"+") => bound(end, 0)?.0,
+        _ => id(args, 4, 0)?,
+    };
+    stream.change_group(args.at(3), |group| (group.last_id, group.entries_read) = (after, entries_read));
+    changed(context, args, "xgroup-setid");
+    reply.ok();
+    Ok(())
+}
+
+fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let existed = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?.remove_group(args.at(3));
+    if existed {
+        changed(context, args, "xgroup-destroy");
+        // Consumers that wait get their error.
+        context.signal_ready(args.at(2));
+    }
+    reply.flag(existed);
+    Ok(())
+}
+
+fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let (names, now_ms) = ([args.at(2), args.at(3), args.at(4)], context.now_ms());
+    let group = with_group(context, args)?.groups().get(args.at(3));
+    let without = group.filter(|group| !group.consumers().contains_key(args.at(4)));
+    let delivery = without.map(|group| Delivery::new(names, group, now_ms));
+    if let Some(delivery) = &delivery {
+        delivery.commit(context)?;
+    }
+    reply.flag(delivery.is_some());
+    Ok(())
+}
+
+fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let stream = with_group(context, args)?;
+    let pending = stream.change_group(args.at(3), |group| group.remove_consumer(args.at(4))).flatten();
+    if pending.is_some() {
+        changed(context, args, "xgroup-delconsumer");
+    }
+    reply.count(pending.unwrap_or(0));
+    Ok(())
+}

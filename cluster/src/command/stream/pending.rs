@@ -1,0 +1,82 @@
+//! XACK and XPENDING: entries that were delivered and are not acknowledged.
+
+use super::read::interval;
+use super::{Done, answer_id, answer_number, find_group, id};
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::value::Stream;
+use crate::keyspace::value::stream::{Group, Pending, StreamId};
+
+pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    let acknowledge = |group: &mut Group| -> Result<usize, CommandError> {
+        // All ids are checked before the first entry is acknowledged.
+        let ids = (3..args.len()).map(|at| id(args, at, 0)).collect::<Result<Vec<_>, _>>()?;
+        Ok(ids.into_iter().filter(|id| group.acknowledge(*id)).count())
+    };
+    let stream = context.find_mut::<Stream>(args.at(1))?;
+    let count = stream.and_then(|stream| stream.change_group(args.at(2), acknowledge)).unwrap_or(Ok(0))?;
+    if count > 0 {
+        context.changed_unwatched(args.at(1));
+    }
+    reply.count(count);
+    Ok(())
+}
+
+pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+    if args.len() == 3 {
+        summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
+        return Ok(());
+    }
+    if !(6..=9).contains(&args.len()) {
+        return Err(CommandError::Syntax);
+    }
+    let (idle_ms, at) = if args.is(3, "idle") { (args.int(4)?, 5) } else { (0, 3) };
+    if args.len() < at + 3 {
+        return Err(CommandError::Syntax);
+    }
+    let most = usize::try_from(args.int(at + 2)?).unwrap_or(0);
+    let (start, end) = interval(args.at(at), args.at(at + 1))?;
+    let (now_ms, idle_ms) = (context.now_ms(), u64::try_from(idle_ms).unwrap_or(0));
+    let (_, group) = find_group(context, args.at(1), args.at(2), "")?;
+    let idle = |pending: &Pending| now_ms.saturating_sub(pending.delivered_ms);
+    let from_start: Box<dyn Iterator<Item = (&StreamId, &Pending)>> = match args.get(at + 3) {
+        None => Box::new(group.pending().range(start..)),
+        Some(name) => {
+            let consumer = group.consumers().get(name).into_iter();
+            let ids = consumer.flat_map(|consumer| consumer.pending().range(start..));
+            Box::new(ids.filter_map(|id| group.pending().get_key_value(id)))
+        }
+    };
+    let found = from_start.take_while(|(id, _)| **id <= end).filter(|(_, pending)| idle(pending) >= idle_ms);
+    let found: Vec<_> = found.take(most).collect();
+    reply.array(found.len());
+    for (id, pending) in found {
+        reply.array(4);
+        answer_id(*id, reply);
+        reply.bulk(&pending.consumer);
+        answer_number(idle(pending), reply);
+        answer_number(pending.deliveries, reply);
+    }
+    Ok(())
+}
+
+/// Replies with the number of pending entries, their lowest and highest id, and the number for each consumer.
+fn summary(group: &Group, reply: &mut Reply<'_>) {
+    reply.array(4);
+    reply.count(group.pending().len());
+    for end in [group.pending().first_key_value(), group.pending().last_key_value()] {
+        match end {
+            Some((id, _)) => answer_id(*id, reply),
+            None => reply.null(),
+        }
+    }
+    if group.pending().is_empty() {
+        return reply.null_array();
+    }
+    let busy = group.consumers().iter().filter(|(_, consumer)| !consumer.pending().is_empty());
+    reply.array(busy.clone().count());
+    for (name, consumer) in busy {
+        reply.array(2);
+        reply.bulk(name);
+        reply.bulk(consumer.pending().len().to_string().as_bytes());
+    }
+}
