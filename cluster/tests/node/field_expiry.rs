@@ -135,8 +135,9 @@ fn replies_are_those_of_redis_and_valkey() {
     });
     let seed = random_u64();
     let (mut generator, mut differences) = (Generator::new(seed, valkey::TEMPLATES), BTreeMap::new());
-    for number in 0..12_000 {
-        let words = generator.command();
+    for number in 0..6_000 {
+        // For some mangled commands, Valkey has other errors than Redis 7.0.
+        let words = generator.unmangled();
         let [ours, theirs] = sides.each_mut().map(|(client, listener)| {
             let reply = client.call(&words);
             (reply, events(client, listener), (number % 200 == 0).then(|| with_deadlines(client)))

@@ -103,8 +103,8 @@ impl Generator {
         Generator { rng, templates, next_id: 1, deadlines: 0, began_s: now_ms() / 1_000 }
     }
 
-    /// The next command.
-    pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
+    /// The next command, exactly as its template has it.
+    pub(crate) fn unmangled(&mut self) -> Vec<Vec<u8>> {
         let at = self.below(self.templates.len());
         let template = self.templates[at].clone();
         let mut words = vec![];
@@ -117,6 +117,12 @@ impl Generator {
                 None => words.push(word.into()),
             }
         }
+        words
+    }
+
+    /// The next command. Some are mangled.
+    pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
+        let mut words = self.unmangled();
         if self.rng.below(MANGLED) == 0 {
             self.mangle(&mut words);
         }
