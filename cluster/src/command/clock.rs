@@ -9,6 +9,7 @@ use crate::keyspace::clock::{self, Lfu};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::Entry;
 use crate::keyspace::sieve::UNVISITED;
+use crate::keyspace::tracking::NO_CLIENT;
 
 /// Clock of one batch of requests. All commands that arrived together share one reading.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +30,8 @@ pub struct Clock {
     pub hot_keys_ratio: u32,
     /// Length from which new strings are compressed, bytes.
     pub compress_from_bytes: usize,
+    /// The id of the client.
+    pub client: u64,
     /// The database of the client.
     pub database: Database,
     /// Number of databases.
@@ -52,6 +55,7 @@ impl Clock {
             keeps_expired: false,
             hot_keys_ratio: config.hot_keys_ratio,
             compress_from_bytes: config.compress_from_bytes,
+            client: NO_CLIENT,
             database: Database::FIRST,
             databases: config.databases as u16,
             is_cluster: config.cluster_enabled,

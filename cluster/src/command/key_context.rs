@@ -248,7 +248,7 @@ impl<'c> KeyContext<'c> {
         {
             partition.change(slot, position, |entry| entry.compress(value.len()));
         }
-        partition.changed(slot, key);
+        partition.changed_by(slot, key, self.clock.client);
         self.effects.changed(slot, key);
         if found.is_none() {
             self.touched(key, Touch::Created);
@@ -431,7 +431,7 @@ impl<'c> KeyContext<'c> {
     #[inline]
     pub fn changed(&mut self, key: &[u8]) {
         let slot = self.slot_of(key);
-        self.partitions.partition(slot.partition()).changed(slot, key);
+        self.partitions.partition(slot.partition()).changed_by(slot, key, self.clock.client);
         self.effects.changed(slot, key);
         self.touched(key, Touch::Changed);
     }

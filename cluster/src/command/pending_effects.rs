@@ -77,6 +77,8 @@ pub struct PendingEffects {
     parts: Vec<(Slot, usize)>,
     /// Slots whose keys were all removed.
     pub(crate) flushed: Vec<Slot>,
+    /// True if clients must drop all keys that they cache.
+    pub(crate) voids_caches: bool,
     /// The removed tables and entries. They are dropped after the locks are released, because that takes
     /// long.
     pub(crate) removed: Vec<Box<dyn Send + Sync>>,
@@ -117,6 +119,7 @@ impl Default for PendingEffects {
             several_slots: false,
             parts: Vec::new(),
             flushed: Vec::new(),
+            voids_caches: false,
             removed: Vec::new(),
             published: Keys::default(),
             touched: Touched::default(),

@@ -51,6 +51,8 @@ pub mod flag {
     pub const SURVEYS: u32 = 1 << 21;
     /// The key only names a slot, and the command needs all keys of that slot on one node.
     pub const WHOLE_SLOT: u32 = 1 << 22;
+    /// The command may read keys by the patterns of SORT.
+    pub const KEY_PATTERNS: u32 = 1 << 23;
 }
 
 /// Positions of the keys in a request.

@@ -13,6 +13,7 @@ use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::{Args, Clock, CommandSpec, Reply, Request, flag, table};
 use crate::keyspace::blocked::{BlockedClient, Wake};
 use crate::keyspace::database::Database;
+use crate::keyspace::tracking::NO_CLIENT;
 use crate::keyspace::value::Value;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
@@ -91,6 +92,8 @@ pub(super) fn serve(
     slot: Option<Slot>,
     clock: Clock,
 ) {
+    // These writes are not those of the client that has made the keys ready.
+    let clock = Clock { client: NO_CLIENT, ..clock };
     while !effects.ready.is_empty() {
         let ready = std::mem::take(&mut effects.ready);
         for (slot_of_key, key) in ready.iter() {

@@ -101,6 +101,9 @@ pub(super) fn log(
 
 /// Appends the effects of a command or transaction that may have changed several slots.
 fn log_parts(node: &Node, effects: &mut PendingEffects) -> Result<(), CommandError> {
+    if std::mem::take(&mut effects.voids_caches) {
+        node.keyspace.trackers.invalidate_all();
+    }
     effects.flushed.iter().for_each(|slot| node.slot_migrations.flushed(*slot));
     // In a cluster only FLUSHALL changes several slots, and slots move between nodes one by one.
     let appended = if effects.parts().len() > 1 && node.bus.is_none() {

@@ -39,7 +39,7 @@ use crate::command::spec::KeysHandler;
 use crate::command::{Args, Clock, CommandError, CommandSpec, Group, Reply, Request, flag};
 use crate::keyspace::blocked::Wake;
 use crate::keyspace::database::Database;
-use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
+use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 use crate::pubsub::PubSub;
 
@@ -159,6 +159,11 @@ impl Transaction<'_> {
     /// Sets the database of the commands that follow. Their keys must have its prefix.
     pub fn select(&mut self, database: Database) {
         self.clock.database = database;
+    }
+
+    /// Returns the partition of a slot in which a command of the transaction has a key.
+    pub fn partition(&mut self, slot: Slot) -> &mut Partition {
+        self.locks.partition(slot.partition())
     }
 
     /// Removes a key if its deadline has passed, so that clients that watch it learn of the change.

@@ -3,6 +3,7 @@
 
 use shared::slot::Slot;
 
+use crate::command::keys::reads_by_pattern;
 use crate::command::{Args, CommandError, CommandSpec, flag};
 use crate::config::Config;
 use crate::topology::view::{ClusterView, Ownership};
@@ -44,6 +45,9 @@ pub fn route(
     view: &ClusterView,
     client: ClientFlags,
 ) -> Result<Route, CommandError> {
+    if reads_by_pattern(spec, args) && !config.cluster_enabled {
+        return Ok(Route::All);
+    }
     let mut first: Option<Slot> = None;
     // The partitions of all keys, if the keys are in more than one slot.
     let mut partitions = Vec::new();

@@ -334,7 +334,7 @@ pub static ROWS: &[Row] = &[
     Row("tls-session-cache-size", Int(0, I32), "20480", Live, Tuning(TLS_SESSIONS)),
     Row("tls-session-cache-timeout", Int(0, I32), "300", Live, Idle(TLS_SESSIONS)),
     Row("tls-session-caching", Bool, "yes", Live, Idle(TLS_SESSIONS)),
-    Row("tracking-table-max-keys", Int(0, i64::MAX), "1000000", Live, Tuning("the table of CLIENT TRACKING has a fixed bound")),
+    Row("tracking-table-max-keys", Int(0, i64::MAX), "1000000", Live, Works),
     Row("unixsocket", Text, "", Start, Works),
     Row("unixsocketgroup", Text, "", Start, Missing("the socket has the group of the process, or of a folder with the setgid bit")),
     Row("unixsocketperm", Permissions, "0", Start, Works),

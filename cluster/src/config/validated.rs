@@ -207,6 +207,8 @@ pub struct Config {
     pub lfu_decay_min: u32,
     /// One command in this many is counted for hot keys; 0 means none.
     pub hot_keys_ratio: u32,
+    /// Largest number of keys that CLIENT TRACKING remembers; 0 leaves only the fixed bound.
+    pub tracked_keys_max: usize,
     /// Seconds after which an idle client is disconnected; 0 means never.
     pub timeout_s: u64,
     /// Seconds between probes of idle connections; 0 means no probes.
@@ -397,6 +399,7 @@ impl Config {
             lfu_log_factor: number("lfu-log-factor") as u32,
             lfu_decay_min: number("lfu-decay-time") as u32,
             hot_keys_ratio: number("hotkeys-sample-ratio") as u32,
+            tracked_keys_max: number("tracking-table-max-keys") as usize,
             timeout_s: number("timeout"),
             tcp_keepalive_s: number("tcp-keepalive"),
             tcp_backlog: number("tcp-backlog") as u32,

@@ -49,6 +49,7 @@ use shared::slot::Slot;
 
 use self::database::Database;
 use self::database_sizes::Size;
+use self::tracking::{TrackedSize, Trackers};
 
 pub use locks::{PartitionLocks, Partitions};
 pub use partition::{Partition, PartitionStats, SlotKeys};
@@ -88,6 +89,10 @@ pub struct Keyspace {
     cells: Box<[Cell]>,
     hasher: KeyHasher,
     large: AtomicBool,
+    /// The clients that cache keys.
+    pub trackers: Trackers,
+    /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys stay until a command meets them.
+    pub expires_lazily: AtomicBool,
 }
 
 impl Keyspace {
@@ -97,7 +102,14 @@ impl Keyspace {
         let cell =
             |_| Cell { lock: Mutex::new(Partition::new(hasher, now_ms)), stats: PartitionStats::default() };
         let cells = (0..PARTITIONS).map(cell).collect();
-        Keyspace { globals: globals::Globals::default(), cells, hasher, large: AtomicBool::new(true) }
+        Keyspace {
+            globals: globals::Globals::default(),
+            cells,
+            hasher,
+            large: AtomicBool::new(true),
+            trackers: Trackers::default(),
+            expires_lazily: AtomicBool::new(false),
+        }
     }
 
     /// Returns true if look-ups wait for memory, so that prefetching pays.
@@ -145,6 +157,15 @@ impl Keyspace {
     /// True if there are no entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Returns the size of all tables of tracked keys.
+    pub fn tracked(&self) -> TrackedSize {
+        let sizes = self.stats().map(PartitionStats::tracked);
+        sizes.fold(TrackedSize::default(), |sum, size| TrackedSize {
+            keys: sum.keys + size.keys,
+            reads: sum.reads + size.reads,
+        })
     }
 
     /// Returns the sizes of the databases that have keys. It takes no lock of a partition.

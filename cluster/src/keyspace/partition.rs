@@ -14,7 +14,7 @@ use super::entry::{Deadline, Entry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
-use super::tracking::Tracked;
+use super::tracking::{NO_CLIENT, Tracked, TrackedSize};
 use super::watch::Watched;
 use super::wheel::{ExpiringKey, Wheel};
 
@@ -133,8 +133,14 @@ impl Partition {
     /// Tells the clients that watch or cache a key that it has changed.
     #[inline]
     pub fn changed(&mut self, slot: Slot, key: &[u8]) {
+        self.changed_by(slot, key, NO_CLIENT);
+    }
+
+    /// Does the same for a change by the client with this id.
+    #[inline]
+    pub fn changed_by(&mut self, slot: Slot, key: &[u8], writer: u64) {
         self.watched.changed(key);
-        self.tracked.changed(slot, key);
+        self.tracked.changed(slot, key, writer);
     }
 
     /// Returns the position of a key, also if it has expired.
@@ -413,7 +419,7 @@ impl Partition {
             self.memory -= entry.memory();
             self.volatile -= usize::from(entry.deadline() != NEVER);
             self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
-            self.watched.changed(entry.key());
+            self.changed(slot, entry.key());
             self.expiring_hashes.forget(slot, entry, self.hasher);
             self.blocked.value_removed(entry.key());
         }
@@ -498,12 +504,18 @@ pub struct PartitionStats {
     sieve: [AtomicUsize; 2],
     /// The sizes of the databases beside the first one. While they change, so do `keys` and `volatile`.
     others: Mutex<Vec<(Database, Size)>>,
+    /// The keys and the reads of [`TrackedSize`].
+    tracked: [AtomicUsize; 2],
 }
 
 impl PartitionStats {
     /// Publishes the statistics. Only the holder of the lock calls this, so plain stores are enough.
     #[inline]
     pub(super) fn publish(&self, partition: &mut Partition) {
+        if let Some(size) = partition.tracked.settle() {
+            self.tracked[0].store(size.keys, Ordering::Relaxed);
+            self.tracked[1].store(size.reads, Ordering::Relaxed);
+        }
         let _others = partition.sizes.changed.then(|| {
             partition.sizes.changed = false;
             let mut others = self.others.lock();
@@ -543,6 +555,14 @@ impl PartitionStats {
     /// Returns the number of keys with a deadline.
     pub fn volatile(&self) -> usize {
         self.volatile.load(Ordering::Relaxed)
+    }
+
+    /// Returns the size of the table of tracked keys.
+    pub fn tracked(&self) -> TrackedSize {
+        TrackedSize {
+            keys: self.tracked[0].load(Ordering::Relaxed),
+            reads: self.tracked[1].load(Ordering::Relaxed),
+        }
     }
 
     /// Returns the sizes of the databases that have keys.

@@ -7,6 +7,7 @@ use persistence::{Remedy, Repaired, slots_of};
 use shared::slot::Slot;
 
 use super::Log;
+use crate::command::keys::reads_by_pattern;
 use crate::command::{Args, CommandError, CommandSpec, flag};
 use crate::config::Config;
 
@@ -64,6 +65,7 @@ impl Log {
         });
         let needs = needs && !spec.has(flag::CHANNEL_KEYS)
             || !has_keys && spec.flags & (flag::WHOLE | flag::WALKS | flag::SURVEYS) != 0
+            || reads_by_pattern(spec, args)
             || COPYING.contains(&spec.name)
             || spec.name == "cluster" && OF_SLOTS.iter().any(|name| args.is(1, name));
         if needs { Err(self.needs_repair()) } else { Ok(()) }

@@ -80,7 +80,7 @@ impl Replay for KeyspaceReplay<'_> {
         let entry = self.restored(entry)?;
         let mut partition = self.keyspace.lock(slot.partition());
         // During a full sync, a client of the replica may have cached that the key is missing.
-        partition.tracked.changed(slot, entry.key());
+        partition.changed(slot, entry.key());
         partition.insert(slot, entry);
         Ok(())
     }

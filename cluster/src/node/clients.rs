@@ -49,6 +49,12 @@ pub struct Client {
     pub no_evict: AtomicBool,
     /// CLIENT TRACKING.
     pub tracks: AtomicBool,
+    /// The id of the client that gets its messages of tracking; 0 if it gets them itself.
+    pub redirect: AtomicU64,
+    /// True if that client was gone when there was a message.
+    pub redirect_is_broken: AtomicBool,
+    /// Number of its prefixes of BCAST.
+    pub prefixes: AtomicUsize,
     /// Messages pushed to it.
     pub outbox: Arc<Outbox>,
     /// Set while the client waits for keys. CLIENT UNBLOCK sends through it; true answers with an error.
@@ -118,6 +124,11 @@ impl Client {
         self.waits.load(Ordering::Relaxed) || self.blocked()
     }
 
+    /// The id of REDIRECT as clients see it: 0 without one, and -1 without tracking.
+    pub fn redirection(&self) -> i64 {
+        if self.tracks.load(Ordering::Relaxed) { self.redirect.load(Ordering::Relaxed) as i64 } else { -1 }
+    }
+
     /// True if it waits for keys.
     pub fn blocked(&self) -> bool {
         self.unblock.lock().is_some()
@@ -177,6 +188,9 @@ impl Clients {
             database: AtomicUsize::new(0),
             no_evict: AtomicBool::new(false),
             tracks: AtomicBool::new(false),
+            redirect: AtomicU64::new(0),
+            redirect_is_broken: AtomicBool::new(false),
+            prefixes: AtomicUsize::new(0),
             outbox: Arc::new(Outbox::new(id)),
             unblock: Mutex::new(None),
             waits: AtomicBool::new(false),

@@ -240,6 +240,10 @@ impl<'b> RequestBatch<'b> {
         if asked && session.transaction.is_none() && !args.is(0, "asking") {
             session.flags.asking = false;
         }
+        if let Some(tracking) = &mut session.tracking {
+            // So is CLIENT CACHING.
+            tracking.caching &= session.transaction.is_some() || args.is(0, "client");
+        }
         // This uses the present state: CLIENT REPLY ON is answered, whatever the state was before.
         if session.replies != Replies::On && !reply.pushes() {
             reply.cut();
@@ -282,13 +286,10 @@ impl<'b> RequestBatch<'b> {
         }
         self.timing.begin(found, &args, &self.node.stats);
         if let Some(tracking) = &session.tracking {
-            tracking.reads(self.node, found.spec, &args);
-            let queue = session.transaction.iter().flat_map(|transaction| &transaction.queue);
-            for (queued, request) in queue.filter(|_| found.spec.name == "exec") {
-                tracking.reads(self.node, queued.spec, &request.args());
-            }
+            tracking.before(found.spec, &args);
         }
-        let clock = Clock { no_touch: session.no_touch, database: session.database, ..self.clock };
+        let (client, database) = (session.client.id, session.database);
+        let clock = Clock { no_touch: session.no_touch, client, database, ..self.clock };
         let result = match found.handler {
             Handler::Keys(handler) => {
                 self.dependencies.keys |= !self.node.replication.is_replica();

@@ -90,9 +90,9 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
                 task::yield_now().await;
             }
             commit::redirect_blocked(&node, index);
-            tracking::invalidate_foreign(&node, index);
+            tracking::tidy(&node, index);
             // During a pause, the data does not change.
-            while node.clients.paused().is_none() {
+            while node.clients.paused().is_none() && !node.keyspace.expires_lazily.load(Ordering::Relaxed) {
                 let began = Instant::now();
                 let more =
                     commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX);

@@ -45,6 +45,8 @@ pub struct Session {
     pub new_subscriptions: Option<u64>,
     /// Requests queued since MULTI.
     pub transaction: Option<Transaction>,
+    /// The time of the DEBUG SLEEPs in the running transaction.
+    pub sleep_after_exec: Option<Duration>,
     /// Keys it watches.
     pub watch: Watch,
     /// The generation with its last write, for WAITAOF.
@@ -147,6 +149,7 @@ impl Session {
             subscription: None,
             new_subscriptions: None,
             transaction: None,
+            sleep_after_exec: None,
             watch: Watch::default(),
             generation: None,
             promotions: 0,
@@ -222,11 +225,12 @@ impl Session {
         self.transaction.as_ref().and_then(|transaction| transaction.database).unwrap_or(self.database)
     }
 
-    /// Turns CLIENT TRACKING on or off.
-    pub fn track(&mut self, is_on: bool) {
-        let old = self.tracking.take();
-        self.tracking = is_on.then(|| old.unwrap_or_else(|| Tracking::new(Arc::clone(&self.client.outbox))));
-        self.client.tracks.store(is_on, Ordering::Relaxed);
+    /// Turns CLIENT TRACKING off.
+    pub fn stop_tracking(&mut self) {
+        self.tracking = None;
+        self.client.tracks.store(false, Ordering::Relaxed);
+        self.client.redirect_is_broken.store(false, Ordering::Relaxed);
+        self.client.prefixes.store(0, Ordering::Relaxed);
     }
 
     /// True if it has any subscription.

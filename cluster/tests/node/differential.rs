@@ -5,7 +5,7 @@
 //! commands. `DIFFERENTIAL_KEY` prints the commands on one key.
 
 use crate::raw::{Frame, Raw};
-use crate::templates::{Generator, collections, geo, strings};
+use crate::templates::{Generator, collections, geo, sorting, strings};
 use shared::rt::rng::random_u64;
 use shared::testing::node::Program;
 use shared::testing::{Node, TempFolder};
@@ -305,6 +305,11 @@ fn random_commands_on_places_are_answered_as_by_redis() {
     let resp3 = variable("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
     println!("DIFFERENTIAL_RESP={}", 2 + u8::from(resp3));
     run(&GEO, resp3);
+}
+
+#[test]
+fn random_sorts_are_answered_as_by_redis() {
+    run(&Suite { templates: sorting::TEMPLATES, keys: Vec::new }, false);
 }
 
 #[test]

@@ -186,12 +186,13 @@ fn volatile_ttl_compares_keys_of_the_whole_node_also_where_each_partition_has_fe
 }
 
 #[test]
-fn an_eviction_is_logged_and_a_lower_bound_takes_effect_at_the_next_write() {
+fn an_eviction_is_logged_and_a_lower_bound_takes_effect_at_once() {
     let options = ["--appendonly", "yes", "--maxmemory-policy", "allkeys-random"];
     let mut server = Server::start(&options);
     let mut client = server.connect();
     fill(&mut client, "k", 5_000, &[]);
     assert_eq!(client.say("CONFIG SET maxmemory 500000"), "+OK");
+    assert!(server.number("stats", "evicted_keys") > 0);
     shared::testing::wait::until("there is room", || {
         client.say("SET k0 v");
         server.number("memory", "used_memory") < 600_000

@@ -104,3 +104,17 @@ fn a_deadline_is_neither_later_nor_earlier_than_itself() {
          a PEXPIRETIME k",
     );
 }
+
+#[test]
+fn debug_leaves_expired_keys_to_commands_and_sleeps_after_a_transaction() {
+    let server = Server::start(&["--enable-debug-command", "yes"]);
+    let mut client = server.connect();
+    for line in ["DEBUG SET-ACTIVE-EXPIRE 0", "MULTI", "SET a v PX 1", "SET b v PX 1", "DEBUG SLEEP 0.3"] {
+        client.say(line);
+    }
+    client.say("DEBUG OBJECT a");
+    assert!(client.say("EXEC").starts_with("*[+OK, +OK, +OK, -ERR only DEBUG SLEEP"));
+    assert_eq!(["DBSIZE", "GET a", "DBSIZE"].map(|line| client.say(line)), [":2", "$null", ":1"]);
+    client.say("DEBUG SET-ACTIVE-EXPIRE 1");
+    wait_for_size(&mut client, 0);
+}

@@ -14,7 +14,7 @@
 //! - [`monitor`], [`latency`], [`info`], [`client_filters`]: what operators see. [`unix_socket`]: clients
 //!   without TCP. [`compatibility`]: writes `docs/COMPATIBILITY.md`.
 //! - [`conditions`]: writes that depend on the present value. [`consistency`]: the setting of that name.
-//! - [`databases`]: numbered databases.
+//! - [`databases`]: numbered databases. [`sorting`]: SORT.
 //! - [`field_expiry`]: hash fields that expire, and other commands that Redis 7.0 lacks.
 //! - [`consumer_groups`], [`hyperloglogs`]: these families, beyond the random commands.
 //! - [`http`]: the HTTP port. [`invalidation`]: removals by pattern. [`hot_keys`]: HOTKEYS.
@@ -95,6 +95,7 @@ mod server;
 mod settings;
 mod several_slots;
 mod side_effects;
+mod sorting;
 mod templates;
 mod tls;
 mod tracking;

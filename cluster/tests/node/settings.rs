@@ -107,6 +107,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("tls-port", "tests/node/tls.rs"),
     ("tls-protocols", "tests/node/tls.rs"),
     ("tls-replication", "tests/node/configuration.rs"),
+    ("tracking-table-max-keys", "tests/node/tracking.rs"),
     ("unixsocket", "tests/node/unix_socket.rs"),
     ("unixsocketperm", "tests/node/unix_socket.rs"),
 ];

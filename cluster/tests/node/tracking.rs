@@ -3,10 +3,13 @@
 use shared::slot::Slot;
 use shared::testing::cluster::Cluster;
 use shared::testing::node::Program;
+use shared::testing::wait;
 
 use crate::cluster_moving::id;
 use crate::cluster_proxy::{OPTIONS, raw, tag_at};
+use crate::databases::check;
 use crate::raw::Raw;
+use crate::replication::{in_sync, primary, replica_of};
 use crate::scripts::alike;
 use crate::server::Server;
 
@@ -50,7 +53,7 @@ fn pushes_are_those_of_redis() {
 }
 
 #[test]
-fn expiry_eviction_a_flush_and_an_own_write_are_changes() {
+fn expiry_eviction_and_an_own_write_are_changes() {
     let server = Server::start(&["--maxmemory-policy", "allkeys-random"]);
     let (mut client, mut other) = (tracking(server.node.port()), server.connect());
     assert_eq!(server.number("clients", "tracking_clients"), 1);
@@ -59,7 +62,7 @@ fn expiry_eviction_a_flush_and_an_own_write_are_changes() {
     client.say("GET k");
     assert_eq!(client.say("SET k v"), "+OK");
     is_told(&mut client, "k");
-    for change in [&["FLUSHALL"][..], &["CONFIG SET maxmemory 1", "SET other v"]] {
+    for change in [&["SWAPDB 0 1"][..], &["CONFIG SET maxmemory 1", "SET other v"]] {
         other.say("SET k v");
         assert_eq!(client.say("GET k"), "$v");
         change.iter().for_each(|line| drop(other.say(line)));
@@ -68,12 +71,122 @@ fn expiry_eviction_a_flush_and_an_own_write_are_changes() {
 }
 
 #[test]
-fn what_would_leave_a_cache_stale_is_refused_and_off_is_off() {
+fn options_and_their_errors_are_those_of_redis() {
+    alike(
+        &[],
+        "a ? HELLO 3
+         a CLIENT CACHING YES
+         a CLIENT TRACKING ON PREFIX a
+         a CLIENT TRACKING ON BCAST OPTIN
+         a CLIENT TRACKING ON OPTIN OPTOUT
+         a CLIENT TRACKING ON REDIRECT 99999
+         a CLIENT TRACKING ON BCAST PREFIX a PREFIX b NOLOOP
+         a CLIENT TRACKING ON BCAST PREFIX ab
+         a CLIENT TRACKING ON
+         a CLIENT TRACKINGINFO
+         a SET a1 own
+         b SELECT 1
+         b MSET a{t}1 1 c{t} 1 a{t}2 1
+         a <
+         b FLUSHDB
+         a <
+         a CLIENT TRACKING OFF
+         a CLIENT TRACKING ON OPTIN
+         a CLIENT TRACKING ON OPTOUT
+         a CLIENT CACHING NO
+         a CLIENT CACHING YES
+         a CLIENT TRACKINGINFO
+         a MULTI
+         a GET in
+         a EXEC
+         a GET out
+         b MSET out 1 in 1
+         a <
+         a MULTI
+         a CLIENT CACHING YES
+         a GET in
+         a EXEC
+         a GET out
+         b MSET out 2 in 2
+         a <
+         a CLIENT TRACKING OFF
+         a MULTI
+         a CLIENT TRACKING ON OPTOUT
+         a SET own 1
+         a GET own
+         a EXEC
+         a PING
+         b SET own 2
+         a <
+         a CLIENT CACHING NO
+         a GET out
+         a GET in
+         b MSET out 3 in 3
+         a <
+         a GET in
+         b FLUSHALL
+         a <
+         a PING",
+    );
+}
+
+#[test]
+fn noloop_hides_only_the_own_changes() {
     let server = Server::start(&[]);
-    assert!(server.connect().say("CLIENT TRACKING ON").contains("needs RESP3"));
+    let (mut client, mut other) = (tracking(server.node.port()), server.connect());
+    check(&mut client, "CLIENT TRACKING ON NOLOOP → +OK\nMULTI → +OK\nSET k v → +QUEUED\nGET k → +QUEUED");
+    check(&mut client, "EXEC → *[+OK, $v]\nLLEN to → :0\nPING → +PONG");
+    other.say("SET k w");
+    is_told(&mut client, "k");
+    other.send_line("BLMOVE from to LEFT LEFT 0");
+    wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+    assert_eq!(client.say("LPUSH from x"), ":1");
+    is_told(&mut client, "to");
+}
+
+#[test]
+fn a_subscriber_gets_the_messages_for_another_client() {
+    let server = Server::start(&["--tracking-table-max-keys", "2"]);
+    let (mut client, mut subscriber) = (Raw::connect(server.node.port(), true), server.connect());
+    let id = subscriber.say("CLIENT ID");
+    subscriber.say("SUBSCRIBE __redis__:invalidate");
+    assert_eq!(client.say(&format!("CLIENT TRACKING ON REDIRECT {}", &id[1..])), "+OK");
+    assert_eq!(client.say("CLIENT GETREDIR"), id);
+    for (lines, keys) in [
+        (["GET k", "SET k v"], "*[$k]"),
+        (["GET k", "FLUSHALL"], "$null"),
+        (["GET {t}a", "MGET {t}b {t}c"], "*[${t}a]"),
+    ] {
+        lines.iter().for_each(|line| drop(client.say(line)));
+        assert_eq!(format!("{:?}", subscriber.read()), format!("*[$message, $__redis__:invalidate, {keys}]"));
+    }
+    wait::until("the table has shrunk", || server.number("stats", "tracking_total_keys") == 2);
+    assert_eq!(client.say(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
+    wait::until("the subscriber is gone", || server.number("clients", "pubsub_clients") == 0);
+    client.say("SET {t}b v");
+    assert_eq!(format!("{:?}", client.read()), format!(">[$tracking-redir-broken, {id}]"));
+    assert!(client.say("CLIENT TRACKINGINFO").contains("broken_redirect"));
+    let line = client.say("CLIENT INFO");
+    assert!(line.contains(" flags=tR ") && line.contains(&format!(" redir={} ", &id[1..])), "{line}");
+}
+
+#[test]
+fn a_replica_broadcasts_what_its_primary_changes() {
+    let server = primary();
+    let replica = replica_of(&server);
+    in_sync(&server, &replica);
+    let mut client = Raw::connect(replica.node.port(), true);
+    assert_eq!(client.say("CLIENT TRACKING ON BCAST"), "+OK");
+    for change in ["SET k v", "FLUSHALL"] {
+        server.connect().say(change);
+        is_told(&mut client, "k");
+    }
+}
+
+#[test]
+fn reset_ends_the_tracking() {
+    let server = Server::start(&[]);
     let mut client = tracking(server.node.port());
-    assert!(client.say("CLIENT TRACKING ON BCAST").contains("no options"));
-    assert!(client.say("HELLO 2").contains("no pushes"));
     client.say("GET k");
     assert_eq!(client.say("RESET"), "+RESET");
     server.connect().say("SET k v");

@@ -1,5 +1,6 @@
 //! Numbered databases as a command sees them.
 
+use shared::limits::PARTITIONS;
 use shared::slot::Slot;
 
 use super::KeyContext;
@@ -27,8 +28,22 @@ impl KeyContext<'_> {
         self.clock.is_cluster
     }
 
+    /// Removes the keys of one database, or of all. Each client with a cache gets one message for that.
+    pub(crate) fn flush(&mut self, database: Option<Database>) {
+        for index in 0..PARTITIONS {
+            self.partitions.partition(index).tracked.forget();
+            match database {
+                Some(database) => self.flush_database(index, database),
+                None => self.flush_partition(index),
+            }
+            // This drops the removed keys from the broadcasts.
+            self.partitions.partition(index).tracked.forget();
+        }
+        self.effects.voids_caches = true;
+    }
+
     /// Removes the keys of a database from a partition.
-    pub(crate) fn flush_database(&mut self, index: usize, database: Database) {
+    fn flush_database(&mut self, index: usize, database: Database) {
         let partition = self.partitions.partition(index);
         match partition.len_of(database) {
             0 => return,

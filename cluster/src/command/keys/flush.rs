@@ -1,8 +1,6 @@
 //! FLUSHALL and FLUSHDB. They lock all partitions at once, so that they have one position in the order of
 //! every slot. Both forms of them free the memory after the locks are released.
 
-use shared::limits::PARTITIONS;
-
 use crate::command::{Args, CommandError, KeyContext, Reply};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -14,7 +12,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 /// [`CommandError::Syntax`] for any other argument.
 pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check(&args)?;
-    (0..PARTITIONS).for_each(|index| context.flush_partition(index));
+    context.flush(None);
     reply.ok();
     Ok(())
 }
@@ -26,8 +24,7 @@ pub fn flushall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// [`CommandError::Syntax`] for any other argument.
 pub fn flushdb(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     check(&args)?;
-    let database = context.database();
-    (0..PARTITIONS).for_each(|index| context.flush_database(index, database));
+    context.flush(Some(context.database()));
     reply.ok();
     Ok(())
 }

@@ -4,7 +4,7 @@
 //!
 //! - [`basic`]: DEL, EXISTS, TOUCH, TYPE; [`moving`]: RENAME, COPY, DUMP, RESTORE; [`object`]: OBJECT.
 //! - [`expire`]: EXPIRE, TTL and similar; [`scan`]: SCAN, KEYS, RANDOMKEY, DELMATCH; [`flush`]: FLUSHALL.
-//! - [`databases`]: MOVE, SWAPDB.
+//! - [`databases`]: MOVE, SWAPDB; [`sort`]: SORT.
 
 pub mod basic;
 pub mod databases;
@@ -13,8 +13,12 @@ pub mod flush;
 pub mod moving;
 pub mod object;
 pub mod scan;
+pub mod sort;
 
-use super::flag::{ASKING, DENY_OOM, FAST, NO_MULTI, READ, SURVEYS, WALKS, WHOLE, WHOLE_SLOT, WRITE};
+use super::flag::{
+    ASKING, DENY_OOM, FAST, KEY_PATTERNS, MOVABLE_KEYS, NO_MULTI, READ, SURVEYS, WALKS, WHOLE, WHOLE_SLOT,
+    WRITE,
+};
 use super::spec::{ALL_KEYS, ONE_KEY};
 use super::{Args, CommandSpec, Group, KeySpec, KeysCommand};
 
@@ -37,6 +41,8 @@ pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("dump", 2, READ, ONE_KEY, "2.6.0", "Returns what a key holds as bytes for RESTORE.", moving::dump),
     GENERIC.row("restore", -4, WRITE | DENY_OOM, ONE_KEY, "2.6.0", "Makes a key of the bytes of DUMP.", moving::restore),
     Group::Server.row("restore-asking", -4, WRITE | DENY_OOM | ASKING, ONE_KEY, "3.0.0", "Makes a key of the bytes of DUMP, in a slot that is coming.", moving::restore),
+    GENERIC.row("sort", -2, WRITE | DENY_OOM | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::keys, shown: 1 }, "1.0.0", "Sorts the elements of a list, set or sorted set, and may store them.", sort::sort),
+    GENERIC.row("sort_ro", -2, READ | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::key, shown: 1 }, "7.0.0", "Sorts the elements of a list, set or sorted set.", sort::sort_ro),
     GENERIC.row("object", -2, READ, SECOND, "2.2.3", "Tells how a value is held.", object::object),
     GENERIC.row("expire", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Has a key expire after so many seconds.", expire::expire),
     GENERIC.row("pexpire", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Has a key expire after so many milliseconds.", expire::pexpire),
@@ -64,6 +70,12 @@ pub fn needs_whole_slot(spec: &CommandSpec, args: &Args<'_>) -> bool {
     match spec.name {
         "move" => true,
         "copy" => moving::leaves_database(args),
-        _ => spec.has(WHOLE_SLOT),
+        _ => spec.has(WHOLE_SLOT) || reads_by_pattern(spec, args),
     }
+}
+
+/// Returns true if a request reads keys by a pattern. Without cluster mode they may lie in any slot.
+#[inline]
+pub fn reads_by_pattern(spec: &CommandSpec, args: &Args<'_>) -> bool {
+    spec.has(KEY_PATTERNS) && sort::pattern_option(args).is_some()
 }

@@ -112,6 +112,7 @@ const STORES: &[(&str, Event)] = &[
     ("geosearchstore", event(Class::SortedSet, "geosearchstore")),
     ("sdiffstore", event(Class::Set, "sdiffstore")),
     ("sinterstore", event(Class::Set, "sinterstore")),
+    ("sort", event(Class::List, "sortstore")),
     ("sunionstore", event(Class::Set, "sunionstore")),
     ("zdiffstore", event(Class::SortedSet, "zdiffstore")),
     ("zinterstore", event(Class::SortedSet, "zinterstore")),

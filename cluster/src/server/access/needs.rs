@@ -148,8 +148,6 @@ impl Needs<'_> {
         let hides_write =
             self.facts.flags.contains(&"write") && !self.facts.keys.iter().any(|keys| writes(&keys.flags));
         match access::to_key(self.facts, self.args, at) {
-            // The facts do not say where the destination of SORT is.
-            flags if flags.is_empty() && self.spec.name == "sort" => Access::WRITE,
             flags if flags.is_empty() => Access::BOTH,
             flags => Access { read: flags.contains(&"access"), write: writes(&flags) || hides_write },
         }

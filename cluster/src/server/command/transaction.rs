@@ -14,6 +14,7 @@ use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::database::Database;
 use crate::server::access::{self, Context};
+use crate::server::blocked::BlockedOn;
 use crate::server::monitor::{self, Caller};
 use crate::server::session::{Transaction, Watch};
 use crate::server::timing;
@@ -99,6 +100,12 @@ fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
         return result;
     }
     watch.end(&context.node.keyspace);
+    if let Some(duration) = context.session.sleep_after_exec.take() {
+        context.block_on(BlockedOn::Reply(Box::pin(async move {
+            shared::rt::time::sleep(duration).await;
+            Vec::new()
+        })));
+    }
     result
 }
 
@@ -150,7 +157,12 @@ fn run(
                 Handler::Keys(handler) => {
                     let stored = context.session.database.stored_request(found.spec, &request.args());
                     running.select(context.session.database);
-                    running.run((found.spec, handler, stored.as_ref().unwrap_or(request).args()), &mut one)
+                    let args = stored.as_ref().unwrap_or(request).args();
+                    let result = running.run((found.spec, handler, args), &mut one);
+                    if let Some(tracking) = &context.session.tracking {
+                        tracking.within(running, found.spec, &request.args());
+                    }
+                    result
                 }
                 Handler::Session(handler) => {
                     let mut inner = SessionContext::new(

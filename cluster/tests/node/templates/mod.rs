@@ -26,6 +26,7 @@
 pub(crate) mod collections;
 pub(crate) mod geo;
 pub(crate) mod groups;
+pub(crate) mod sorting;
 pub(crate) mod strings;
 pub(crate) mod valkey;
 

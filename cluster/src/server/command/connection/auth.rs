@@ -77,9 +77,6 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             return Err(CommandError::text("NOPROTO unsupported protocol version"));
         }
     };
-    if protocol == Protocol::Resp2 && context.session.tracking.is_some() {
-        return Err(CommandError::text("ERR RESP2 has no pushes: send CLIENT TRACKING OFF first"));
-    }
     let (mut at, mut credentials, mut name) = (2, None, None);
     while at < args.len() {
         if args.is(at, "auth") && at + 2 < args.len() {
@@ -106,6 +103,8 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         *context.session.client.name.lock() = name;
     }
     context.session.protocol = protocol;
+    // Writers need this before the batch ends, for the messages of CLIENT TRACKING.
+    context.session.client.resp3.store(protocol == Protocol::Resp3, std::sync::atomic::Ordering::Relaxed);
     if let Some(subscription) = &context.session.subscription {
         subscription.set_protocol(protocol);
     }

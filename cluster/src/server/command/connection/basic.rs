@@ -74,7 +74,7 @@ pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     session.replies = Replies::On;
     session.flags = ClientFlags::default();
     session.no_touch = false;
-    session.track(false);
+    session.stop_tracking();
     session.select(Database::FIRST);
     session.asked_consistency = None;
     session.consistency = context.config.consistency;

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use shared::rt::time::{Duration, Instant};
 
-use super::{list, proxy};
+use super::{list, proxy, tracking};
 use crate::command::{Args, CommandError, CommandSpec, Reply, flag};
 use crate::config::Consistency;
 use crate::node::Node;
@@ -39,9 +39,10 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "pause", arity: -3, handler: pause, help: &["PAUSE <timeout> [WRITE|ALL]", "    Suspend all, or just write, clients for <timeout> milliseconds."] },
     Subcommand { name: "unpause", arity: 2, handler: unpause, help: &["UNPAUSE", "    Stop the current client pause, resuming traffic."] },
     Subcommand { name: "unblock", arity: -3, handler: unblock, help: &["UNBLOCK <clientid> [TIMEOUT|ERROR]", "    Unblock the specified blocked client."] },
-    Subcommand { name: "tracking", arity: -3, handler: tracking, help: &["TRACKING (ON|OFF)", "    Control server assisted client side caching. It needs RESP3, and takes no options here."] },
-    Subcommand { name: "trackinginfo", arity: 2, handler: trackinginfo, help: &["TRACKINGINFO", "    Report tracking status for the current connection."] },
-    Subcommand { name: "getredir", arity: 2, handler: getredir, help: &["GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."] },
+    Subcommand { name: "tracking", arity: -3, handler: tracking::tracking, help: &["TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix>]... [OPTIN] [OPTOUT] [NOLOOP]", "    Control server assisted client side caching."] },
+    Subcommand { name: "caching", arity: 3, handler: tracking::caching, help: &["CACHING (YES|NO)", "    Say whether the keys of the next command are tracked, with OPTIN or OPTOUT."] },
+    Subcommand { name: "trackinginfo", arity: 2, handler: tracking::info, help: &["TRACKINGINFO", "    Report tracking status for the current connection."] },
+    Subcommand { name: "getredir", arity: 2, handler: tracking::getredir, help: &["GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."] },
 ];
 
 /// `CLIENT subcommand …`
@@ -216,39 +217,5 @@ fn unblock(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     let client = u64::try_from(id).ok().and_then(|id| context.node.clients.get(id));
     let unblock = client.and_then(|client| client.unblock.lock().take());
     reply.flag(unblock.is_some_and(|unblock| unblock.send(with_error).is_ok()));
-    Ok(())
-}
-
-fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let is_on = on_or_off(&args)?;
-    if is_on && args.len() > 3 {
-        return Err(CommandError::text("ERR CLIENT TRACKING takes no options on this server"));
-    }
-    if is_on && !reply.resp3() {
-        return Err(CommandError::text("ERR CLIENT TRACKING needs RESP3 on this server: send HELLO 3 first"));
-    }
-    if is_on && context.in_transaction() {
-        // The reads of a transaction are tracked before it runs.
-        return Err(CommandError::text("ERR CLIENT TRACKING ON cannot run in a transaction"));
-    }
-    context.session.track(is_on);
-    reply.ok();
-    Ok(())
-}
-
-fn trackinginfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.map(3);
-    reply.bulk(b"flags");
-    reply.set(1);
-    reply.bulk(if context.session.tracking.is_some() { b"on" } else { b"off" });
-    reply.bulk(b"redirect");
-    getredir(context, args, reply)?;
-    reply.bulk(b"prefixes");
-    reply.array(0);
-    Ok(())
-}
-
-fn getredir(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.int(if context.session.tracking.is_some() { 0 } else { -1 });
     Ok(())
 }

@@ -20,6 +20,8 @@ pub(super) fn flags(client: &Client) -> String {
         (client.queued.load(Ordering::Relaxed) >= 0, 'x'),
         (client.is_waiting(), 'b'),
         (client.tracks.load(Ordering::Relaxed), 't'),
+        (client.redirect_is_broken.load(Ordering::Relaxed), 'R'),
+        (client.prefixes.load(Ordering::Relaxed) > 0, 'B'),
         (client.unix_socket.get().is_some(), 'U'),
         (client.readonly.load(Ordering::Relaxed), 'r'),
         (client.no_evict.load(Ordering::Relaxed), 'e'),
@@ -48,7 +50,7 @@ pub(crate) fn line(node: &Node, client: &Client, now_ms: u64) -> String {
     format!(
         "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={flags} db={database} sub={channels} psub={patterns} \
          ssub={shard_channels} multi={queued} qbuf={input} qbuf-free=0 argv-mem=0 multi-mem={queued_bytes} rbs=0 rbp=0 \
-         obl={unsent} oll={messages} omem={output} tot-mem={memory} events=r cmd={command} user={user} redir=-1 \
+         obl={unsent} oll={messages} omem={output} tot-mem={memory} events=r cmd={command} user={user} redir={} \
          resp={} lib-name={library} lib-ver={version} capa={capabilities} watch={watched} tot-net-in={input_bytes} \
          tot-net-out={output_bytes} tot-cmds={commands}\n",
         client.id,
@@ -57,6 +59,7 @@ pub(crate) fn line(node: &Node, client: &Client, now_ms: u64) -> String {
         client.name.lock(),
         now_ms.saturating_sub(client.since_ms) / 1_000,
         now_ms.saturating_sub(client.last_ms.load(Ordering::Relaxed)) / 1_000,
+        client.redirection(),
         if client.resp3.load(Ordering::Relaxed) { 3 } else { 2 },
     )
 }

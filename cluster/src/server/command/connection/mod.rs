@@ -4,6 +4,7 @@
 //!
 //! - [`basic`]: PING, ECHO, SELECT, RESET; [`auth`]: AUTH, HELLO.
 //! - [`client`]: CLIENT; [`list`]: CLIENT LIST and KILL; `filter`: their filters; [`proxy`]: CLIENT PROXY.
+//! - `tracking`: CLIENT TRACKING and its relatives.
 
 pub mod auth;
 pub mod basic;
@@ -11,6 +12,7 @@ pub mod client;
 mod filter;
 pub mod list;
 pub mod proxy;
+mod tracking;
 
 use super::Command;
 use crate::command::Group;

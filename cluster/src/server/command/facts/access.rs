@@ -5,7 +5,10 @@ use crate::command::Args;
 
 /// Returns the kinds of access to the key at `index` of a request of this command.
 pub fn to_key(facts: &Facts, args: &Args<'_>, index: usize) -> Vec<&'static str> {
-    let Some(keys) = facts.keys.iter().find(|keys| covers(keys, args, index)) else { return Vec::new() };
+    // The key of SORT's STORE may stand anywhere.
+    let unknown = facts.keys.last().filter(|keys| keys.begin == ["unknown"]);
+    let known = facts.keys.iter().find(|keys| covers(keys, args, index));
+    let Some(keys) = known.or(unknown) else { return Vec::new() };
     if keys.flags.contains(&"variable_flags") {
         return of_request(facts.name, args).to_vec();
     }

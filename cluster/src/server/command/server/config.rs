@@ -6,6 +6,7 @@ use shared::rt::fs;
 
 use super::users;
 use crate::command::{Args, CommandError, Reply};
+use crate::commit::eviction;
 use crate::config::rewrite;
 use crate::node::role::Role;
 use crate::server::command::SessionContext;
@@ -62,6 +63,15 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     context.node.set(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
     if pairs.iter().any(|(name, _)| name == "requirepass") {
         users::follow_requirepass(context);
+    }
+    let node = context.node;
+    if pairs.iter().any(|(name, _)| name == "maxmemory")
+        && node.config().maxmemory != 0
+        && node.clients.paused().is_none()
+        && let Some(effects) = &mut context.effects
+    {
+        // This evicts as much as one write does. Later writes go on with it.
+        eviction::make_room(node, &node.config(), effects, context.clock.now_ms);
     }
     reply.ok();
     Ok(())

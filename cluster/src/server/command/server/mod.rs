@@ -55,7 +55,7 @@ pub const COMMANDS: &[Command] = &[
     SERVER.session_row("lolwut", -1, FAST, "5.0.0", "Returns a picture and the version.", observe::lolwut),
     SERVER.session_row("hotkeys", -2, ADMIN, "7.0.0", "Commands on the most used keys.", hot_keys::hotkeys),
     SERVER.session_row("latency", -2, ADMIN, "2.8.13", "Commands on latencies.", latency::latency),
-    SERVER.session_row("debug", -2, ADMIN | NO_MULTI, "1.0.0", "Commands for who looks for a fault.", observe::debug),
+    SERVER.session_row("debug", -2, ADMIN, "1.0.0", "Commands for who looks for a fault.", observe::debug),
     Group::Generic.session_row("invalidate", -2, 0, "7.0.0", "Commands on the removal of keys by pattern, in the whole cluster.", invalidate::invalidate),
     SERVER.session_row("save", 1, ADMIN | NO_MULTI, "1.0.0", "Answers when everything is on disk.", disk::save),
     SERVER.session_row("bgsave", -1, ADMIN, "1.0.0", "Has the log rewritten.", disk::bgsave),

@@ -1,5 +1,7 @@
 //! Commands that show the state of the node: TIME, MODULE, LOLWUT, DEBUG.
 
+use std::sync::atomic::Ordering;
+
 use shared::resp::write;
 use shared::rt::time::{self as clock, Duration};
 use shared::slot::Slot;
@@ -24,6 +26,7 @@ const MODULE: &[Subcommand] = &[
 #[rustfmt::skip]
 const DEBUG: &[Subcommand] = &[
     Subcommand { name: "sleep", arity: 3, handler: sleep, help: &["SLEEP <seconds>", "    Keep this connection waiting for <seconds>; others are served."] },
+    Subcommand { name: "set-active-expire", arity: 3, handler: set_active_expire, help: &["SET-ACTIVE-EXPIRE <0|1>", "    With 0, remove expired keys only when a command meets them."] },
     Subcommand { name: "digest-value", arity: -3, handler: digest_value, help: &["DIGEST-VALUE <key> [<key> ...]", "    Show a digest of what each <key> holds: the same on every node that holds the same."] },
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];
@@ -91,17 +94,33 @@ pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             "ERR DEBUG command not allowed: enable-debug-command, read at the start, says who may use it",
         ));
     }
+    if context.in_transaction() && !args.is(1, "sleep") {
+        // Most of the others take locks that the transaction may hold.
+        return Err(CommandError::text("ERR only DEBUG SLEEP can run in a transaction"));
+    }
     subcommand::run("debug", DEBUG, context, args, reply)
 }
 
-fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
+/// `DEBUG SLEEP seconds`: a transaction holds locks, so its connection sleeps after EXEC.
+fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let seconds = args.float(2)?.clamp(0.0, SLEEP_S_MAX);
+    if context.in_transaction() {
+        *context.session.sleep_after_exec.get_or_insert_default() += Duration::from_secs_f64(seconds);
+        reply.ok();
+        return Ok(());
+    }
     context.block_on(BlockedOn::Reply(Box::pin(async move {
         clock::sleep(Duration::from_secs_f64(seconds)).await;
         let mut reply = Vec::new();
         write::simple(&mut reply, "OK");
         reply
     })));
+    Ok(())
+}
+
+fn set_active_expire(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    context.node.keyspace.expires_lazily.store(args.int(2)? == 0, Ordering::Relaxed);
+    reply.ok();
     Ok(())
 }
 

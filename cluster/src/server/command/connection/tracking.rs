@@ -1,0 +1,209 @@
+//! CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR.
+
+use std::sync::atomic::Ordering;
+
+use crate::command::{Args, CommandError, Reply};
+use crate::server::command::SessionContext;
+use crate::server::tracking::{Mode, Tracking};
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// Largest number of prefixes of one client.
+const PREFIXES_MAX: usize = 1_024;
+
+/// Longest prefix, bytes.
+const PREFIX_BYTES_MAX: usize = 1_024;
+
+/// The options of CLIENT TRACKING.
+#[derive(Default)]
+struct Options<'a> {
+    /// The id of the client that gets the messages; 0 for this one.
+    redirect: u64,
+    prefixes: Vec<&'a [u8]>,
+    bcast: bool,
+    optin: bool,
+    optout: bool,
+    noloop: bool,
+}
+
+impl<'a> Options<'a> {
+    fn parse(context: &SessionContext<'_>, args: &Args<'a>) -> Result<Options<'a>> {
+        let (mut options, mut at) = (Options::default(), 3);
+        while at < args.len() {
+            let has_value = at + 1 < args.len();
+            match args.at(at).to_ascii_lowercase().as_slice() {
+                b"redirect" if has_value && options.redirect != 0 => {
+                    return Err(CommandError::text(
+                        "ERR A client can only redirect to a single other client",
+                    ));
+                }
+                b"redirect" if has_value => {
+                    at += 1;
+                    let id = u64::try_from(args.int(at)?)
+                        .ok()
+                        .filter(|id| context.node.clients.get(*id).is_some());
+                    let unknown = CommandError::text("ERR The client ID you want redirect to does not exist");
+                    options.redirect = id.ok_or(unknown)?;
+                }
+                b"prefix" if has_value => {
+                    at += 1;
+                    options.prefixes.push(args.at(at));
+                }
+                b"bcast" => options.bcast = true,
+                b"optin" => options.optin = true,
+                b"optout" => options.optout = true,
+                b"noloop" => options.noloop = true,
+                _ => return Err(CommandError::Syntax),
+            }
+            at += 1;
+        }
+        Ok(options)
+    }
+
+    /// Returns the mode, if the options fit each other and the mode so far.
+    fn mode(&self, old: Option<Mode>) -> Result<Mode> {
+        let switch = |what: &str| {
+            CommandError::owned(format!(
+                "ERR You can't switch {what} before disabling tracking for this client, and then re-enabling it with a different mode."
+            ))
+        };
+        if !self.bcast && !self.prefixes.is_empty() {
+            return Err(CommandError::text("ERR PREFIX option requires BCAST mode to be enabled"));
+        }
+        if old.is_some_and(|old| (old == Mode::Broadcast) != self.bcast) {
+            return Err(switch("BCAST mode on/off"));
+        }
+        match (self.bcast, self.optin, self.optout, old) {
+            (true, false, false, _) => Ok(Mode::Broadcast),
+            (true, ..) => Err(CommandError::text("ERR OPTIN and OPTOUT are not compatible with BCAST")),
+            (_, true, true, _) => {
+                Err(CommandError::text("ERR You can't specify both OPTIN mode and OPTOUT mode"))
+            }
+            (_, true, _, Some(Mode::OptOut)) | (_, _, true, Some(Mode::OptIn)) => {
+                Err(switch("OPTIN/OPTOUT mode"))
+            }
+            (_, true, ..) => Ok(Mode::OptIn),
+            (_, _, true, _) => Ok(Mode::OptOut),
+            _ => Ok(Mode::Reads),
+        }
+    }
+
+    /// Refuses too many prefixes, and those that overlap each other or one of the `old` ones.
+    fn check_prefixes(&self, old: &[Vec<u8>]) -> Result {
+        let is_long = self.prefixes.iter().any(|prefix| prefix.len() > PREFIX_BYTES_MAX);
+        if is_long || old.len() + self.prefixes.len() > PREFIXES_MAX {
+            return Err(CommandError::owned(format!(
+                "ERR A client can have {PREFIXES_MAX} prefixes, each of at most {PREFIX_BYTES_MAX} bytes."
+            )));
+        }
+        for (index, prefix) in self.prefixes.iter().enumerate() {
+            let old = old.iter().map(|other| ("an existing", &other[..]));
+            let mut others =
+                old.chain(self.prefixes[index + 1..].iter().map(|other| ("another provided", *other)));
+            if let Some((kind, other)) =
+                others.find(|(_, other)| other.starts_with(prefix) || prefix.starts_with(other))
+            {
+                let (prefix, other) = (prefix.escape_ascii(), other.escape_ascii());
+                return Err(CommandError::owned(format!(
+                    "ERR Prefix '{prefix}' overlaps with {kind} prefix '{other}'. Prefixes for a single client must not overlap."
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix]… [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`: a further ON
+/// adds its prefixes, and replaces the other options.
+pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let mut options = Options::parse(context, &args)?;
+    if args.is(2, "off") {
+        context.session.stop_tracking();
+        reply.ok();
+        return Ok(());
+    }
+    if !args.is(2, "on") {
+        return Err(CommandError::Syntax);
+    }
+    if options.bcast && context.in_transaction() {
+        // It takes the lock of each partition, and the transaction may hold one.
+        return Err(CommandError::text("ERR CLIENT TRACKING with BCAST cannot run in a transaction"));
+    }
+    let session = &mut *context.session;
+    let mode = options.mode(session.tracking.as_ref().map(|old| old.mode))?;
+    options.check_prefixes(&prefixes(session.tracking.as_ref()))?;
+    if options.bcast && options.prefixes.is_empty() {
+        options.prefixes.push(b"");
+    }
+    let client = &session.client;
+    client.redirect.store(options.redirect, Ordering::Relaxed);
+    client.redirect_is_broken.store(false, Ordering::Relaxed);
+    client.tracks.store(true, Ordering::Relaxed);
+    let tracking = session.tracking.get_or_insert_with(|| Tracking::new(context.node, client, mode));
+    tracking.mode = mode;
+    tracking.pushes.ignores_own.store(options.noloop, Ordering::Relaxed);
+    let mut prefixes = tracking.pushes.prefixes.write();
+    prefixes.extend(options.prefixes.iter().map(|prefix| prefix.to_vec()));
+    client.prefixes.store(prefixes.len(), Ordering::Relaxed);
+    reply.ok();
+    Ok(())
+}
+
+fn prefixes(tracking: Option<&Tracking>) -> Vec<Vec<u8>> {
+    tracking.map(|tracking| tracking.pushes.prefixes.read().iter().cloned().collect()).unwrap_or_default()
+}
+
+/// `CLIENT CACHING YES|NO`
+pub(super) fn caching(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let tracking = context.session.tracking.as_mut().ok_or(CommandError::text(
+        "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
+    ))?;
+    let (word, mode, option) = match () {
+        () if args.is(2, "yes") => ("YES", Mode::OptIn, "OPTIN"),
+        () if args.is(2, "no") => ("NO", Mode::OptOut, "OPTOUT"),
+        () => return Err(CommandError::Syntax),
+    };
+    if tracking.mode != mode {
+        return Err(CommandError::owned(format!(
+            "ERR CLIENT CACHING {word} is only valid when tracking is enabled in {option} mode."
+        )));
+    }
+    tracking.caching = true;
+    reply.ok();
+    Ok(())
+}
+
+/// `CLIENT TRACKINGINFO`
+pub(super) fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let tracking = context.session.tracking.as_ref();
+    let flags = tracking.map_or(vec!["off"], |Tracking { mode, caching, pushes }| {
+        let flags = [
+            (true, "on"),
+            (*mode == Mode::Broadcast, "bcast"),
+            (*mode == Mode::OptIn, "optin"),
+            (*mode == Mode::OptIn && *caching, "caching-yes"),
+            (*mode == Mode::OptOut, "optout"),
+            (*mode == Mode::OptOut && *caching, "caching-no"),
+            (pushes.ignores_own.load(Ordering::Relaxed), "noloop"),
+            (context.session.client.redirect_is_broken.load(Ordering::Relaxed), "broken_redirect"),
+        ];
+        flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect()
+    });
+    let prefixes = prefixes(tracking);
+    reply.map(3);
+    reply.bulk(b"flags");
+    reply.set(flags.len());
+    flags.iter().for_each(|flag| reply.bulk(flag.as_bytes()));
+    reply.bulk(b"redirect");
+    getredir(context, args, reply)?;
+    reply.bulk(b"prefixes");
+    reply.array(prefixes.len());
+    prefixes.iter().for_each(|prefix| reply.bulk(prefix));
+    Ok(())
+}
+
+/// `CLIENT GETREDIR`
+pub(super) fn getredir(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.int(context.session.client.redirection());
+    Ok(())
+}
