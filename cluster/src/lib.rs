@@ -30,6 +30,7 @@
 //! - [`engine`]: gossip, failover and transfers of slots. Pure.
 //! - [`config`]: settings as typed and as validated. [`keyspace`]: partitions, slot tables, entries, values,
 //!   expiry. [`topology`]: the members of the cluster and the owners of slots; `nodes.conf`.
+//! - [`rdb`]: the format of Redis and Valkey for values and snapshots.
 //! - [`peer`]: nodes that keys are sent to. [`tls`]: certificates. [`glob`]: patterns of names. [`system`]:
 //!   facts about machine and process, and the event log.
 //!
@@ -51,6 +52,7 @@ pub mod peer;
 pub mod process;
 pub mod proxy;
 pub mod pubsub;
+pub mod rdb;
 pub mod rebalance;
 pub mod repair;
 pub mod replication;

@@ -21,6 +21,7 @@ const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-serv
 
 /// The tests of the service whose outcome depends on the server, and those of commands that Redis 7.0 lacks.
 const ON_OTHER_SERVERS: &str = "binary(node) & test(/^(client_filters|compatibility)::/) \
+    | binary(node) & test(/^(following_redis|from_redis|rdb_payloads)::/) \
     | binary(node) & test(/^(consumer_groups::(replies|the_append)|hyperloglogs::bytes)/) \
     | binary(node) & test(/^(conditions|field_expiry)::replies/) | binary(service) \
     & test(/^(away|control|disk|foreign|health|http|lease|race|rights|saving|two_services|yjs)::/)";

@@ -11,6 +11,7 @@
 //! - [`effects`]: appends effects to the log; [`blocked`]: clients that wait for keys.
 //! - [`moving`]: slots and keys that move to another node.
 //! - [`globals`]: values that belong to no slot.
+//! - [`import`]: snapshots and commands of a Redis or Valkey.
 //! - [`removal`]: keys that the node removes by itself; [`eviction`]: removes keys when the data is larger
 //!   than allowed.
 
@@ -18,6 +19,7 @@ mod blocked;
 mod effects;
 pub mod eviction;
 mod globals;
+pub mod import;
 mod moving;
 mod removal;
 pub mod route;

@@ -13,8 +13,9 @@ use crate::command::notify::Event;
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, CommandError, CommandSpec, Request, flag};
 use crate::keyspace::blocked::Wake;
-use crate::keyspace::{Partition, PartitionLocks, Partitions, dump};
+use crate::keyspace::{Partition, PartitionLocks, Partitions};
 use crate::node::Node;
+use crate::rdb;
 use crate::topology::view::Ownership;
 
 const MULTIPLE_KEYS: CommandError =
@@ -229,7 +230,7 @@ impl<'s> KeysInTransit<'s> {
                 crate::keyspace::entry::NEVER => 0,
                 at => (at - now_ms).max(1),
             };
-            let (key, dump) = (Box::from(key), dump::with_checksum(dumped(entry)));
+            let (key, dump) = (Box::from(key), rdb::dump(entry));
             partition.in_transit.push(Box::clone(&key));
             keys_in_transit.keys.push(KeyInTransit { key, dump, ttl_ms });
         }
@@ -255,12 +256,10 @@ impl<'s> KeysInTransit<'s> {
         let mut partition = self.node.keyspace.lock(slot.partition());
         let position = partition.find(slot, &key);
         let mut outcome = Ok(());
-        // The last bytes are its checksum, which adds nothing to this comparison.
-        let (sent, _) = dump.split_last_chunk::<2>().unwrap_or((&dump, &[0; 2]));
         if let (true, Some(position)) = (arrived, position) {
             if self.node.replication.is_replica() {
                 outcome = Err(CommandError::ReadOnly);
-            } else if partition.at(slot, position).is_some_and(|entry| dumped(entry) == sent) {
+            } else if partition.at(slot, position).is_some_and(|entry| rdb::dump(entry) == dump) {
                 partition.remove(slot, position);
                 super::removal::removed(
                     self.node,
@@ -295,12 +294,6 @@ fn end_transit(partition: &mut Partition, key: &[u8]) {
     for client in partition.blocked.of(key) {
         client.wake(Wake::Retry);
     }
-}
-
-fn dumped(entry: &crate::keyspace::entry::Entry) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    dump::dump(entry, &mut bytes);
-    bytes
 }
 
 /// Wakes clients that wait for keys of slots that this node does not serve any more. They try again and are

@@ -9,7 +9,7 @@
 //! - `appendonly`: a node keeps its data.
 //! - `bind`: the value in the redis.conf that is shipped with redis-server.
 //! - `io-threads`: 0 means one for each core but one.
-//! - `save`: there are no RDB files.
+//! - `save`: a node saves no RDB files.
 //! - `enable-debug-command`: DEBUG does no harm here.
 //! - Settings that redis-server turns on and that are missing here.
 
@@ -78,7 +78,7 @@ const NO_DEFRAG: &str = "memory is not defragmented";
 const NO_HZ: &str = "each periodic work has a period of its own";
 const NO_IDMP: &str = "XADD has no IDMP";
 const NO_OOM_SCORE: &str = "the score of the out-of-memory killer stays as the system set it";
-const NO_RDB: &str = "there are no RDB files: the log (appendonly) keeps the data";
+const NO_RDB: &str = "a node saves no RDB files: the log (appendonly) keeps the data";
 const NO_REPLICA_ADDRESS: &str = "a primary tells of a replica where it connects from";
 const NO_SYSLOG: &str = "messages go to logfile, or to standard output";
 const NO_TITLE: &str = "the process keeps its name";

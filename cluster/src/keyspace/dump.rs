@@ -1,4 +1,4 @@
-//! Entries as bytes, for base files, DUMP, RESTORE and COPY.
+//! Entries as bytes, for the log, base files and COPY. RESTORE takes them too.
 //!
 //! The first byte is the tag of the type (0 for a string, else [`Value::tag`]). The value follows: a string
 //! as it is, another type as its module encodes it.
@@ -70,7 +70,7 @@ pub fn write_restore_of(key: &[u8], deadline: u64, dumped: Vec<u8>, out: &mut Ve
     write::bulk(out, b"ABSTTL");
 }
 
-/// Appends the CRC-16 of a dump to it, as in the reply of DUMP.
+/// Appends the CRC-16 of a dump to it, as RESTORE expects it.
 pub fn with_checksum(mut dumped: Vec<u8>) -> Vec<u8> {
     dumped.extend_from_slice(&shared::slot::crc16(&dumped).to_le_bytes());
     dumped

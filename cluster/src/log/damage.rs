@@ -12,7 +12,7 @@ use crate::command::{Args, CommandError, CommandSpec, flag};
 use crate::config::Config;
 
 /// Commands that would copy a range to another node, or replace it.
-const COPYING: [&str; 4] = ["replsync", "slotsync", "replicaof", "slaveof"];
+const COPYING: [&str; 5] = ["replsync", "sync", "slotsync", "replicaof", "slaveof"];
 
 /// Subcommands of `CLUSTER` that read or move the keys of slots.
 const OF_SLOTS: [&str; 6] =

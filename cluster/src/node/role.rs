@@ -65,6 +65,21 @@ pub struct LinkStatus {
     pub heard_ms: u64,
     /// The error that ended the last attempt, if there was one.
     pub trouble: Option<String>,
+    /// Set if the primary is a Redis or a Valkey.
+    pub foreign: Option<ForeignLink>,
+}
+
+/// The status of a link to a Redis or a Valkey.
+#[derive(Debug, Clone, Default)]
+pub struct ForeignLink {
+    /// The primary's replication id; empty before the first sync.
+    pub id: String,
+    /// The offset in the primary's stream up to which all is applied.
+    pub offset: u64,
+    /// True if the primary sent something that this node cannot take. The node does not connect again.
+    pub has_stopped: bool,
+    /// True if REPLICAOF NO ONE was refused once for that reason.
+    pub has_warned: bool,
 }
 
 /// The role of a node, and its replication links.
@@ -100,7 +115,7 @@ impl Replication {
     /// The state of a node that starts with this role, in a cluster or not.
     pub fn new(role: Role, cluster: bool) -> Replication {
         let replica = AtomicBool::new(role != Role::Primary);
-        let link = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None };
+        let link = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
         Replication {
             role: watch::Sender::new(role),
             replica,
@@ -219,13 +234,29 @@ impl Replication {
         (0..PARTITIONS).for_each(|partition| drop(keyspace.lock(partition)));
         drop(keyspace.globals.lock());
         self.feeds.end();
-        *self.link.lock() = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None };
+        *self.link.lock() =
+            LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
         self.role.send_replace(Role::Replica { source, may_replace: true });
     }
 
     /// Opens the link to the primary anew, because other settings count for it.
     pub fn reconnect(&self) {
         self.role.send_modify(|_| {});
+    }
+
+    /// Refuses the first `REPLICAOF NO ONE` after an import from Redis or Valkey has stopped.
+    ///
+    /// # Errors
+    ///
+    /// The reason why it stopped.
+    pub fn warn_of_stopped_import(&self) -> Result<(), CommandError> {
+        let LinkStatus { foreign: Some(link), trouble: Some(why), .. } = &mut *self.link.lock() else {
+            return Ok(());
+        };
+        if !link.has_stopped || std::mem::replace(&mut link.has_warned, true) {
+            return Ok(());
+        }
+        Err(CommandError::owned(format!("ERR {why}. Say REPLICAOF NO ONE again to go on with what is here")))
     }
 
     /// Makes the node a primary (`REPLICAOF NO ONE`). First the link to its old primary ends. Then the node
@@ -263,6 +294,16 @@ impl Replication {
         self.partial.store(false, Ordering::Relaxed);
         self.digests.promoted();
         self.promoted.send_modify(|count| *count += 1);
+    }
+
+    /// Prepares a replica for the snapshot of a Redis or Valkey. It writes its log itself from here on, so
+    /// the log gets a history of its own. The data is incomplete until the store is marked as complete.
+    pub(crate) fn begin_own_log(&self, store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
+        self.replacing();
+        store.wait_written_blocking(store.generation())?;
+        give_up_parts(store, keyspace)?;
+        store.mark_incomplete()?;
+        store.set_history(store.history().continued(store.ends()))
     }
 
     /// Records that ranges are being received, until [`Replication::replaced`] is called.

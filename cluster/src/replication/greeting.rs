@@ -26,27 +26,31 @@ pub(crate) enum GreetingError {
     Refused(String),
     #[error("sent what is no reply")]
     Protocol,
-    #[error("is no rustidocs-node: a node cannot replicate Redis, Valkey or any other server")]
+    #[error("does not know the commands of replication")]
     Foreign,
 }
 
-/// Returns an error if the server at this address is certainly no node. One that cannot be reached may be
-/// one.
-pub(crate) async fn refuse_foreign(node: &Node, source: &Source) -> Result<(), GreetingError> {
-    let asked = async {
-        let (mut stream, mut request) = (connect(node, source).await?, Vec::new());
-        // A node refuses this version. Redis knows no such command, and says so even without a password.
-        encode(&mut request, &[b"REPLSYNC", b"0"]);
-        ask(&mut stream, &mut BytesMut::new(), &request, 1).await
-    };
-    match asked.await.map_err(GreetingError::of_replsync) {
-        Err(GreetingError::Foreign | GreetingError::Protocol) => Err(GreetingError::Foreign),
-        _ => Ok(()),
+/// Connects to a Redis or Valkey, and says all that comes before PSYNC.
+pub(super) async fn greet_foreign(
+    node: &Node,
+    source: &Source,
+) -> Result<(TcpStream, BytesMut), GreetingError> {
+    let (mut stream, mut input) = (connect(node, source).await?, BytesMut::new());
+    let port = node.port_for_nodes(node.config().tls.replication).to_string();
+    let words = ["REPLCONF", "listening-port", &port, "capa", "eof", "capa", "psync2"].map(str::as_bytes);
+    greet(node, &mut stream, &mut input, &words).await.map_err(GreetingError::of_replsync)?;
+    // Without this, Valkey uses an older format, in which no field can expire. Redis does not know the
+    // option.
+    let mut request = Vec::new();
+    encode(&mut request, &[b"REPLCONF", b"version", b"9.0.0"]);
+    match ask(&mut stream, &mut input, &request, 1).await {
+        Ok(_) | Err(GreetingError::Refused(_)) => Ok((stream, input)),
+        Err(error) => Err(error),
     }
 }
 
 impl GreetingError {
-    /// Recognises the answer of a server that does not know REPLSYNC.
+    /// Recognises the answer of a server that does not know the command.
     fn of_replsync(self) -> GreetingError {
         match self {
             GreetingError::Refused(why) if why.starts_with("ERR unknown command") => GreetingError::Foreign,

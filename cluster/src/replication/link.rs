@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use tokio::task::coop::consume_budget;
 
 use super::catch_up;
+use super::foreign;
 use super::frame::{self, FRAME_BYTES_MAX, Frame, HEADER_BYTES};
 use super::greeting::{GreetingError, ask_to_follow};
 use super::intake::{Intake, IntakeError};
@@ -120,6 +121,10 @@ pub async fn run(node: Arc<Node>) {
                 let connected = matches!(opened, Some(Ok(_)));
                 let ended = match opened {
                     None => None,
+                    Some(Err(ConnectionError::Greeting(GreetingError::Foreign))) if node.bus.is_none() => {
+                        let following = foreign::follow(&node, store, &source, may_replace, &mut roles);
+                        Box::pin(following).await.err().map(ConnectionError::from)
+                    }
                     Some(Err(error)) => Some(error),
                     Some(Ok((mut link, mut intake))) => link.follow(&mut intake, &mut roles).await.err(),
                 };

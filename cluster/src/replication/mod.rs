@@ -13,11 +13,13 @@
 //! - [`feed`]: the primary's side of a link.
 //! - [`link`]: the replica's side. `greeting`: the beginning of a link. [`intake`]: turns frames into log and
 //!   keys. `held`: records that wait for the other parts of their writes.
+//! - `foreign`: the link to a primary that is a Redis or a Valkey.
 
 mod catch_up;
 pub mod digests;
 pub(crate) mod entries;
 pub mod feed;
+mod foreign;
 pub mod frame;
 pub(crate) mod greeting;
 mod held;

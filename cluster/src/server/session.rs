@@ -77,6 +77,8 @@ pub struct Session {
     pub database: Database,
     /// CLIENT NO-TOUCH: its reads do not count as use of a key.
     pub no_touch: bool,
+    /// The options of REPLCONF.
+    pub snapshot: SnapshotOptions,
     /// Set after CLIENT TRACKING ON.
     pub tracking: Option<Tracking>,
 }
@@ -92,6 +94,15 @@ pub enum Replies {
     Skip,
     /// This is CLIENT REPLY SKIP, which has no reply. The next request has none either.
     SkipNext,
+}
+
+/// The options of REPLCONF, for the next SYNC.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct SnapshotOptions {
+    /// True if the client wants a snapshot, and no later writes.
+    pub rdb_only: bool,
+    /// True if the snapshot is to have functions, but no keys.
+    pub functions_only: bool,
 }
 
 /// Requests between MULTI and EXEC.
@@ -165,6 +176,7 @@ impl Session {
             forwarded_together_max: PROXY_BATCH_REQUESTS_MAX,
             database: Database::FIRST,
             no_touch: false,
+            snapshot: SnapshotOptions::default(),
             tracking: None,
         }
     }

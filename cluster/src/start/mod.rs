@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`effects`]: the effects of the engine that concern the node.
-//! - [`redis_files`]: data files of Redis, beside which a node does not start.
+//! - [`redis_files`]: imports the data files of Redis and Valkey.
 //! - [`local`]: several nodes in one process that form a cluster by themselves.
 //! - [`background`]: reports to the process that started this one. [`signals`]: the signals that end the
 //!   process. [`handover`]: what primaries do then.
@@ -12,7 +12,7 @@ pub mod background;
 mod effects;
 pub mod handover;
 pub mod local;
-mod redis_files;
+pub mod redis_files;
 pub mod signals;
 
 use std::path::PathBuf;
@@ -80,11 +80,9 @@ pub enum NodeError {
     /// The log could not be opened, or not be written completely.
     #[error("append only file: {0}")]
     Log(#[from] persistence::Error),
-    /// The folder holds data of Redis or Valkey.
-    #[error(
-        "{0} holds data of Redis or Valkey, which this node cannot read. It does not start, because it would serve none of these keys. Give it another dir, or move the files away"
-    )]
-    RedisData(PathBuf),
+    /// The folder holds data of Redis or Valkey that cannot be imported.
+    #[error(transparent)]
+    Import(#[from] redis_files::ImportError),
     /// A thread or a runtime could not be created.
     #[error("cannot start a worker: {0}")]
     Worker(std::io::Error),
@@ -103,13 +101,10 @@ impl RunningNode {
     ///
     /// # Errors
     ///
-    /// [`NodeError`] if a setting or certificate is invalid, the folder holds data of Redis, or a port, a
+    /// [`NodeError`] if a setting or certificate is invalid, files of Redis cannot be imported, or a port, a
     /// file, the log, the cluster bus or a thread cannot be set up.
     pub fn start(settings: Settings) -> Result<RunningNode, NodeError> {
         let config = Config::of(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
-        if let Some(file) = redis_files::find(&config) {
-            return Err(NodeError::RedisData(file));
-        }
         let users = Users::new(&access::needs::CATALOG, &settings, &config).map_err(NodeError::Users)?;
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
@@ -201,6 +196,10 @@ impl RunningNode {
             started_ms: time::now_ms(),
         });
         access::warn_of_overrides(&node);
+        if let Err(error) = redis_files::import(&node) {
+            let _stopped = RunningNode { node }.stop();
+            return Err(error.into());
+        }
         if let Some(bus) = &node.bus {
             bus.attach(&node, !node.replication.is_replica());
         }

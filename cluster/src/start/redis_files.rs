@@ -1,20 +1,265 @@
-//! Data files of Redis and Valkey. A node cannot read them, so it does not start beside them.
+//! Data files of Redis and Valkey in the folder of a node. The node imports them once, and never changes
+//! them.
+//!
+//! A mark in the folder of the log lists the files. Its name is `importing` until all their data is on disk
+//! here, and `imported` after that. A start that finds `importing` begins again.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
-use shared::rt::fs;
+use shared::resp::inline;
+use shared::resp::request::{Decoded, decode};
+use shared::rt::{fs, time};
+use shared::slot::Slot;
+use shared::slot_set::SlotSet;
 
+use crate::command::{Args, Clock};
+use crate::commit::import::Import;
 use crate::config::Config;
+use crate::keyspace::database::Database;
+use crate::keyspace::entry::Entry;
+use crate::log::damage;
+use crate::node::Node;
+use crate::rdb::file::{self, Reader, Snapshot, quoted};
 
 /// Endings of the files that Redis 7 keeps in `appenddirname`. No file of a store has one of them.
 const ENDINGS: [&str; 3] = ["manifest", "aof", "rdb"];
 
-/// Returns a file from which Redis would load data with these settings, if there is one.
-pub(super) fn find(config: &Config) -> Option<PathBuf> {
-    let parts = fs::read_dir(config.dir.join(&config.appenddirname)).into_iter().flatten().flatten();
+/// Number of bytes at the end of a file by which it is recognised. A snapshot ends with its checksum.
+const TAIL_BYTES: u64 = 4_096;
+
+/// Number of bytes at the beginning of a snapshot that tell when it was taken.
+const HEAD_BYTES: u64 = 256;
+
+/// The reason why files of Redis or Valkey were not imported.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot import the data of Redis or Valkey in {path}: {why}")]
+pub struct ImportError {
+    path: PathBuf,
+    why: String,
+}
+
+/// Returns a function that makes an error about this file.
+fn about<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
+    move |why| ImportError { path: path.to_owned(), why: why.to_string() }
+}
+
+/// Imports the files of Redis or Valkey, unless that was done before. Nothing else may use the node yet.
+///
+/// # Errors
+///
+/// A file is damaged or holds something that a node lacks, or this node has other data. The node must not
+/// start then. It keeps nothing of the import.
+pub(super) fn import(node: &Node) -> Result<(), ImportError> {
+    let config = node.config();
+    let (files, folder) = (find(&config), damage::folder(&config));
+    let (importing, imported) = (folder.join("importing"), folder.join("imported"));
+    let store = node.log.store();
+    let was_interrupted = store.is_some() && fs::metadata(&importing).is_ok();
+    let Some(first) = files.first() else {
+        let why = "an import was interrupted, and its files are gone. Put them back, or remove this folder";
+        return if was_interrupted { Err(about(&folder)(why)) } else { Ok(()) };
+    };
+    let lines =
+        files.iter().map(|path| fingerprint(path).map_err(about(path))).collect::<Result<Vec<_>, _>>()?;
+    let Some(store) = store else {
+        tracing::warn!("without a log, every start imports the files of Redis or Valkey again");
+        return load(node, &config, first);
+    };
+    let passed_over = folder.join("not-imported");
+    if node.replication.is_replica() {
+        if was_interrupted {
+            return Err(about(first)("its import was interrupted. Start this node as a primary first"));
+        }
+        tracing::warn!(file = %first.display(), "a replica gets its data from its primary: this is not imported");
+        // The files must not keep the node from starting when it has become a primary.
+        let lines = lines.join("\n");
+        if fs::read_to_string(&passed_over).is_ok_and(|known| known == lines) {
+            return Ok(());
+        }
+        let _missing = fs::remove_file(&passed_over);
+        return fs::create_private(&passed_over, lines.as_bytes()).map_err(about(&passed_over));
+    }
+    if !was_interrupted {
+        let marks = [&imported].into_iter().chain((!node.keyspace.is_empty()).then_some(&passed_over));
+        let known: String = marks.map(|mark| fs::read_to_string(mark).unwrap_or_default() + "\n").collect();
+        let known: BTreeSet<_> = known.lines().collect();
+        let Some(new) = lines.iter().position(|line| !known.contains(&**line)) else { return Ok(()) };
+        if !node.keyspace.is_empty() || node.log.is_damaged() {
+            let why =
+                "this node has data of its own. Move the file away, or start a node with another dir on it";
+            return Err(about(&files[new])(why));
+        }
+    }
+    let durably = |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(about(&importing));
+    let on_disk = || store.wait_durable_blocking(store.generation()).map_err(about(&folder));
+    let forget = || Import::new(node).begin(&Snapshot::default()).map_err(about(&folder));
+    if was_interrupted {
+        // The mark may go only when the part that it stands for is gone.
+        forget().and_then(|()| on_disk())?;
+        durably(fs::remove_file(&importing))?;
+    }
+    durably(fs::create_private(&importing, lines.join("\n").as_bytes()))?;
+    if let Err(error) = load(node, &config, first) {
+        forget().and_then(|()| on_disk())?;
+        durably(fs::remove_file(&importing))?;
+        return Err(error);
+    }
+    on_disk()?;
+    durably(fs::rename(&importing, &imported))
+}
+
+/// Returns the files that Redis may have written with these settings, sorted.
+fn find(config: &Config) -> Vec<PathBuf> {
+    let parts = fs::read_dir(damage::folder(config)).into_iter().flatten().flatten();
     let is_part =
         |path: &PathBuf| path.extension().is_some_and(|end| ENDINGS.iter().any(|known| end == *known));
     let named = [&config.dbfilename, &config.appendfilename].map(|name| config.dir.join(name));
-    let has_data = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| !file.is_dir() && file.len() > 0);
-    named.into_iter().chain(parts.map(|entry| entry.path()).filter(is_part)).filter(has_data).min()
+    let files = named.into_iter().chain(parts.map(|entry| entry.path()).filter(is_part));
+    files.filter(|path| has_data(path)).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn has_data(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|file| !file.is_dir() && file.len() > 0)
+}
+
+/// Returns the line by which a file is recognised, also in a copy of the folder.
+fn fingerprint(path: &Path) -> io::Result<String> {
+    let (mut file, mut tail) = (fs::File::open(path)?, Vec::new());
+    let size = file.metadata()?.len();
+    file.seek(SeekFrom::Start(size.saturating_sub(TAIL_BYTES)))?;
+    file.read_to_end(&mut tail)?;
+    Ok(format!("{:?} {size} {:08x}", path.file_name().unwrap_or_default(), crc32fast::hash(&tail)))
+}
+
+/// Imports the append-only files or the snapshot, whichever is newer. `found` is one of the files.
+fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
+    let (snapshot, mut files) = (config.dir.join(&config.dbfilename), append_only_files(config)?);
+    // Redis leaves its append-only files behind when they are turned off.
+    if has_data(&snapshot) && files.iter().all(|path| is_older(path, &snapshot)) {
+        files = vec![snapshot];
+    }
+    if files.is_empty() {
+        return Err(about(found)(format!(
+            "there is no {}.manifest: see appendfilename",
+            config.appendfilename
+        )));
+    }
+    let mut import = Import::new(node);
+    for (index, path) in files.iter().enumerate() {
+        let bytes = fs::read(path).map_err(about(path))?;
+        let commands = match index == 0 && (file::is_snapshot(&bytes) || path.ends_with(&config.dbfilename)) {
+            true => load_snapshot(&mut import, config, &bytes).map_err(about(path))?,
+            false => &bytes,
+        };
+        if !run_commands(&mut import, commands).map_err(about(path))? {
+            if !config.load_truncated || index + 1 < files.len() {
+                return Err(about(path)("it ends inside a command or a transaction: see aof-load-truncated"));
+            }
+            tracing::warn!(file = %path.display(), "the last command or transaction is incomplete, and left out");
+        }
+        tracing::info!(file = %path.display(), keys = node.keyspace.len(), "imported a file of Redis or Valkey");
+    }
+    claim_slots(node).map_err(about(found))
+}
+
+/// Returns true if a file was last written before the second in which a snapshot was taken.
+fn is_older(path: &Path, snapshot: &Path) -> bool {
+    let older = || {
+        let mut head = Vec::new();
+        fs::File::open(snapshot).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+        let mut reader = Reader::open(&head, 0).ok()?;
+        while reader.advance() == Ok(true) {}
+        let written = fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
+        Some(written.as_secs() < reader.snapshot.taken_s)
+    };
+    older() == Some(true)
+}
+
+/// Returns the append-only files in their order: those of the manifest, or the single one of Redis 6.
+fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
+    let folder = damage::folder(config);
+    let manifest = folder.join(format!("{}.manifest", config.appendfilename));
+    let text = match fs::read_to_string(&manifest) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return Ok([config.dir.join(&config.appendfilename)]
+                .into_iter()
+                .filter(|it| has_data(it))
+                .collect());
+        }
+        text => text.map_err(about(&manifest))?,
+    };
+    let mut files = Vec::new();
+    for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+        let (mut buffer, mut words) = (Vec::new(), Vec::new());
+        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(about(&manifest))?;
+        let value = |name: &[u8]| {
+            let pair = words.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
+            std::str::from_utf8(&buffer[pair[1].clone()]).ok()
+        };
+        match (value(b"file").filter(|name| !name.contains('/')), value(b"type")) {
+            (Some(name), Some("b")) => files.insert(0, folder.join(name)),
+            (Some(name), Some("i")) => files.push(folder.join(name)),
+            // The base has replaced this one.
+            (Some(_), Some("h")) => {}
+            _ => {
+                return Err(about(&manifest)(format!(
+                    "the line '{}' names no file",
+                    quoted(line.as_bytes())
+                )));
+            }
+        }
+    }
+    Ok(files)
+}
+
+/// Imports the snapshot at the beginning of these bytes, and returns the rest.
+fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) -> Result<&'b [u8], String> {
+    let clock = Clock::at(time::now_ms(), config).new_key();
+    let mut reader = Reader::open(bytes, clock).map_err(|error| error.to_string())?;
+    while reader.advance().map_err(|error| error.to_string())? {}
+    let rest = reader.rest();
+    import.check(&reader.snapshot)?;
+    import.begin(&reader.snapshot)?;
+    reader.snapshot.entries.into_iter().try_for_each(|entry| import.insert(entry))?;
+    Ok(rest)
+}
+
+/// Runs the commands of an append-only file. Returns false if it ends inside a command or a transaction.
+fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, String> {
+    let mut words = Vec::new();
+    while !bytes.is_empty() {
+        let consumed = match decode(bytes, &mut words).map_err(|error| error.to_string())? {
+            Decoded::Incomplete { .. } => return Ok(false),
+            // `aof-timestamp-enabled` writes such lines.
+            Decoded::Inline { consumed, .. } if bytes.starts_with(b"#") => consumed,
+            Decoded::Request { consumed } if !words.is_empty() => {
+                import.take(Args::new(bytes, &words, &bytes[..consumed]))?;
+                consumed
+            }
+            _ => return Err(format!("there is no command {} bytes before its end", bytes.len())),
+        };
+        bytes = &bytes[consumed..];
+    }
+    Ok(!import.in_transaction())
+}
+
+/// In a cluster, makes this node the owner of the slots of its keys.
+fn claim_slots(node: &Node) -> Result<(), String> {
+    let Some(bus) = &node.bus else { return Ok(()) };
+    let mut free = SlotSet::new();
+    for slot in Slot::all() {
+        let name = |entry: &Entry| quoted(Database::split(entry.key()).1);
+        let Some(key) = node.keyspace.lock(slot.partition()).table(slot).iter().next().map(name) else {
+            continue;
+        };
+        match bus.read(|engine| engine.topology().owner(slot).map(|owner| owner.id)) {
+            None => drop(free.insert(slot)),
+            Some(owner) if owner == bus.my_id() => {}
+            Some(owner) => return Err(format!("key '{key}': its slot {slot} belongs to the node {owner}")),
+        }
+    }
+    bus.order(|engine, _, _| engine.add_slots(&free))?.map_err(|refused| refused.to_string())
 }

@@ -21,6 +21,7 @@
 //! - [`tracking`]: CLIENT TRACKING. [`near_cache`]: its client in `shared`. [`compression`]: long strings.
 //! - [`expiring`], [`eviction`], [`full_disk`], [`broken_disk`], [`recovery`], [`bad_input`]: limits, damage,
 //!   kills. [`several_slots`]: writes over several slots. [`from_redis`]: a node in the place of Redis.
+//! - [`rdb_payloads`], [`following_redis`]: data from a running Redis, and back. [`redis_data`]: that data.
 //! - [`replication`], [`digests`], [`catch_up`]: a primary and its replicas. `cluster_*`, [`endpoints`],
 //!   [`local`]: several nodes. [`redis_cli`], [`redis_py`], [`ioredis`], [`sentinel`]: programs of other
 //!   projects. [`tls`]: encrypted connections.
@@ -68,6 +69,7 @@ mod endpoints;
 mod eviction;
 mod expiring;
 mod field_expiry;
+mod following_redis;
 mod from_redis;
 mod full_disk;
 mod hot_keys;
@@ -84,8 +86,10 @@ mod notifications;
 mod observing;
 mod passwords;
 mod raw;
+mod rdb_payloads;
 mod recovery;
 mod redis_cli;
+mod redis_data;
 mod redis_py;
 mod replication;
 mod scanning;

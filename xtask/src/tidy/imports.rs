@@ -16,7 +16,7 @@ type Floors = &'static [&'static [&'static str]];
 const FLOORS: &[(&str, Floors)] = &[("cluster", NODE_FLOORS), ("doc-service", SERVICE_FLOORS)];
 
 const NODE_FLOORS: Floors = &[
-    &["config", "glob", "keyspace", "peer", "system", "tls", "topology"],
+    &["config", "glob", "keyspace", "peer", "rdb", "system", "tls", "topology"],
     &["engine"],
     &["acl", "command", "pubsub"],
     &["bus", "log"],

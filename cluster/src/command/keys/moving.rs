@@ -1,5 +1,7 @@
 //! Commands that rename, copy, dump and restore keys.
 
+use std::borrow::Cow;
+
 use shared::limits::BULK_BYTES_MAX;
 
 use crate::command::deadline::TimeForm;
@@ -7,8 +9,12 @@ use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::database::Database;
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::{clock, dump};
+use crate::rdb;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
+
+const BAD_ENVELOPE: CommandError = CommandError::text("ERR DUMP payload version or checksum are wrong");
+const BAD_DATA: CommandError = CommandError::text("ERR Bad data format");
 
 /// `RENAME key newkey`
 ///
@@ -98,17 +104,13 @@ pub(super) fn leaves_database(args: &Args<'_>) -> bool {
     (3..args.len()).any(|at| args.is(at, "db") && args.int(at + 1).is_ok_and(|number| number != own))
 }
 
-/// `DUMP key`
+/// `DUMP key`: the payload has the format of Redis ([`rdb`]).
 ///
 /// # Errors
 ///
 /// Never fails.
 pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let bytes = context.entry(args.at(1)).map(|entry| {
-        let mut bytes = Vec::new();
-        dump::dump(entry, &mut bytes);
-        dump::with_checksum(bytes)
-    });
+    let bytes = context.entry(args.at(1)).map(rdb::dump);
     reply.bulk_or_null(bytes.as_deref());
     Ok(())
 }
@@ -152,25 +154,41 @@ pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
         Ok(at) if absolute => at,
         Ok(_) => TimeForm::Millis.positive(&args, 2, now, "restore")?,
     };
-    let bad = || CommandError::text("ERR DUMP payload version or checksum are wrong");
-    let bytes = dump::checked(args.at(3)).filter(|bytes| bytes.len() <= BULK_BYTES_MAX).ok_or_else(bad)?;
     // The eviction policy decides which of the two options has an effect.
     let clock = match (context.lfu(), idle_s, frequency) {
         (Some(lfu), _, Some(frequency)) => lfu.with_frequency(frequency, now),
         (None, Some(idle_s), _) => clock::idle_since(idle_s, now),
         _ => context.clock(),
     };
-    let entry = dump::restore(key, bytes, deadline, clock);
-    let entry = entry.map_err(|_| CommandError::text("ERR Bad data format"))?;
+    // The log has only the node's own format. A client's payload is never taken for that because it is
+    // damaged.
+    let (entry, logged) = if now != 0 && rdb::resembles_payload(args.at(3)) {
+        let entry = rdb::restore(key, args.at(3), deadline, clock).map_err(refused)?;
+        let mut logged = Vec::new();
+        dump::dump(&entry, &mut logged);
+        (entry, Cow::Owned(dump::with_checksum(logged)))
+    } else {
+        let bytes =
+            dump::checked(args.at(3)).filter(|bytes| bytes.len() <= BULK_BYTES_MAX).ok_or(BAD_ENVELOPE)?;
+        (dump::restore(key, bytes, deadline, clock).map_err(|_| BAD_DATA)?, Cow::Borrowed(args.at(3)))
+    };
     if deadline < now {
         context.remove(key);
         context.effect(&[b"DEL", key]);
     } else {
         let time = if deadline == NEVER { 0 } else { deadline };
         context.put(entry);
-        context.effect(&[b"RESTORE", key, time.to_string().as_bytes(), args.at(3), b"REPLACE", b"ABSTTL"]);
+        context.effect(&[b"RESTORE", key, time.to_string().as_bytes(), &logged, b"REPLACE", b"ABSTTL"]);
         context.signal_ready(key);
     }
     reply.ok();
     Ok(())
+}
+
+fn refused(error: rdb::Error) -> CommandError {
+    match error {
+        rdb::Error::Envelope => BAD_ENVELOPE,
+        rdb::Error::Lacks(_) => CommandError::owned(format!("{BAD_DATA}: {error}")),
+        _ => BAD_DATA,
+    }
 }

@@ -6,7 +6,7 @@
 //! - [`observe`]: TIME, MODULE, LOLWUT, DEBUG; [`command_log`]: SLOWLOG, COMMANDLOG; [`latency`]: LATENCY.
 //! - [`invalidate`]: INVALIDATE; [`hot_keys`]: HOTKEYS.
 //! - [`disk`]: SAVE and similar commands, SHUTDOWN; [`memory`]: MEMORY.
-//! - [`replication`]: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC.
+//! - [`replication`]: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC; [`snapshot`]: REPLCONF, SYNC.
 
 pub mod acl;
 pub mod catalog;
@@ -20,6 +20,7 @@ pub mod latency;
 pub mod memory;
 pub mod observe;
 pub mod replication;
+pub mod snapshot;
 mod users;
 
 use super::cluster::migrations::slotsync;
@@ -66,6 +67,8 @@ pub const COMMANDS: &[Command] = &[
     SERVER.session_row("replicaof", 3, ADMIN | LOCKS, "5.0.0", "Has the node follow a primary, or be one.", replication::replicaof),
     SERVER.session_row("slaveof", 3, ADMIN | LOCKS, "1.0.0", "Has the node follow a primary, or be one (older name of REPLICAOF).", replication::replicaof),
     SERVER.session_row("replsync", -2, ADMIN | NO_MULTI, "7.0.0", "A replica asks for what it lacks of the logs; frames follow.", replication::replsync),
+    SERVER.session_row("replconf", -1, ADMIN, "3.0.0", "Says what the next SYNC is to send.", snapshot::replconf),
+    SERVER.session_row("sync", 1, ADMIN | NO_MULTI, "1.0.0", "Sends all data as an RDB file.", snapshot::sync),
     SERVER.session_row("slotsync", -2, ADMIN | NO_MULTI, "7.0.0", "A node offers slots to another one; frames follow.", slotsync),
     SERVER.session_row("shutdown", -1, ADMIN | NO_MULTI, "1.0.0", "Ends the node.", disk::shutdown),
     Command {

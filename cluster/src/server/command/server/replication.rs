@@ -8,7 +8,6 @@ use persistence::{Generation, History, Offsets};
 use shared::epoch::Epoch;
 use shared::resp::write;
 use shared::rt::time::{self, Duration};
-use tokio::sync::oneshot;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;
@@ -16,15 +15,11 @@ use crate::node::replicas::Feeds;
 use crate::node::role::{LinkState, Role};
 use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
-use crate::replication::greeting::refuse_foreign;
 use crate::server::blocked::BlockedOn;
 use crate::server::command::SessionContext;
 use crate::topology::{CopyId, RunId, Source};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
-
-/// Longest time for which REPLICAOF waits to learn what kind of server its primary is.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Longest time for which REPLICAOF NO ONE waits until the node takes writes.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -35,7 +30,7 @@ const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 ///
 /// The node is in cluster mode, the port is invalid, or the node keeps no log. `NO ONE` fails while the
-/// replica has only a part of the data.
+/// replica has only a part of the data, and once after an import from Redis or Valkey has stopped.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -48,6 +43,7 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
                     "ERR this replica has only a part of its primary's data: it was still receiving it. Started anew, it goes on with that part",
                 ));
             }
+            replication.warn_of_stopped_import()?;
             replication.promote();
             if !context.in_transaction() {
                 context.block_on(BlockedOn::Reply(Box::pin(promoted(Arc::clone(context.node)))));
@@ -63,16 +59,7 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
         return Err(CommandError::text("ERR a replica keeps a log: appendonly must be yes"));
     }
     let source = Source { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
-    if context.in_transaction() {
-        reply.simple(become_replica(context.node, source));
-        return Ok(());
-    }
-    // A task of its own goes on even if the client does not wait for the reply.
-    let (node, (answer, answered)) = (Arc::clone(context.node), oneshot::channel());
-    context.node.workers.spawn(async move {
-        let _unheard = answer.send(follow(node, source).await);
-    });
-    context.block_on(BlockedOn::Reply(Box::pin(async { answered.await.unwrap_or_default() })));
+    reply.simple(become_replica(context.node, source));
     Ok(())
 }
 
@@ -86,20 +73,10 @@ async fn promoted(node: Arc<Node>) -> Vec<u8> {
     reply
 }
 
-/// Makes the node a replica, unless the source is no node. Returns the reply of REPLICAOF.
-async fn follow(node: Arc<Node>, source: Source) -> Vec<u8> {
-    let mut reply = Vec::new();
-    if let Ok(Err(error)) = time::timeout(PROBE_TIMEOUT, refuse_foreign(&node, &source)).await {
-        write::error(&mut reply, &format!("ERR {source} {error}"));
-    } else {
-        write::simple(&mut reply, become_replica(&node, source));
-    }
-    reply
-}
-
 /// Makes the node a replica. Returns the words of the reply.
 fn become_replica(node: &Node, source: Source) -> &'static str {
-    if matches!(node.replication.role(), Role::Replica { source: now, .. } if now == source) {
+    let has_stopped = node.replication.link.lock().foreign.as_ref().is_some_and(|link| link.has_stopped);
+    if !has_stopped && matches!(node.replication.role(), Role::Replica { source: now, .. } if now == source) {
         return "OK Already connected to specified master";
     }
     node.replication.follow(&node.keyspace, source);
@@ -231,9 +208,11 @@ fn primary(node: &Node, ordered: Source) -> Source {
     node.my_primary().unwrap_or(ordered)
 }
 
-/// Returns the replication offset: the sum of the offsets at which the logs of all ranges end.
+/// Returns the replication offset: the sum of the offsets at which the logs of all ranges end. A node that
+/// follows a Redis or Valkey has the offset of that server.
 fn offset(node: &Node) -> u64 {
-    node.log.store().map_or(0, |store| store.ends().iter().sum())
+    let foreign = node.replication.link.lock().foreign.as_ref().map(|link| link.offset);
+    foreign.unwrap_or_else(|| node.log.store().map_or(0, |store| store.ends().iter().sum()))
 }
 
 /// Returns the lines for INFO.
@@ -244,7 +223,9 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     if let Role::Replica { source, .. } = replication.role() {
         let source = primary(node, source);
         let link = replication.link.lock().clone();
-        let up = matches!(link.state, LinkState::Connected | LinkState::Sync);
+        // Tools that move data from Redis take `up` to mean that the snapshot is here.
+        let up =
+            link.state == LinkState::Connected || link.state == LinkState::Sync && link.foreign.is_none();
         let idle_s = time::now_ms().saturating_sub(link.heard_ms) / 1_000;
         line("role", "slave".into());
         line("master_host", source.host);
@@ -306,7 +287,8 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     let id =
         |back: usize| stretches.len().checked_sub(back).map_or("0".repeat(40), |at| stretches[at].id.clone());
     line("master_failover_state", "no-failover".into());
-    line("master_replid", id(1));
+    let foreign = replication.link.lock().foreign.clone().filter(|link| !link.id.is_empty());
+    line("master_replid", foreign.map_or_else(|| id(1), |link| link.id));
     line("master_replid2", id(2));
     line("master_repl_offset", offset(node).to_string());
     let second = stretches

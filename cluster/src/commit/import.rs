@@ -1,0 +1,360 @@
+//! Data of a Redis or Valkey: snapshots, and the commands of its append-only files and its replication
+//! stream. They change keys and log like the commands of a client, but also on a node that takes no writes.
+//!
+//! The commands have run there already, and must have the same outcome here. So no key expires for them: the
+//! source sends every removal. A command that fails here is an error of the whole import.
+
+use shared::limits::QUERY_BUFFER_BYTES_MAX;
+use shared::resp::Protocol;
+use shared::rt::time;
+use shared::slot::Slot;
+
+use super::route::Route;
+use super::{Transaction, finish, forget_all, lock, slot_of};
+use crate::command::pending_effects::PendingEffects;
+use crate::command::{Args, Clock, CommandError, KeysCommand, Reply, Request, flag, table};
+use crate::keyspace::database::Database;
+use crate::keyspace::entry::Entry;
+use crate::keyspace::globals::{GLOBAL_BYTES_MAX, Global};
+use crate::keyspace::{Partitions, dump};
+use crate::node::Node;
+use crate::rdb::file::{Snapshot, quoted};
+use crate::rdb::libraries;
+
+/// The time for most commands, Unix milliseconds. It is before every deadline. 0 would mean replay.
+const EARLIEST_MS: u64 = 1;
+
+/// A command of the source that waits for its turn.
+struct Step {
+    /// Its row, if it is a command on keys.
+    command: Option<&'static KeysCommand>,
+    database: Database,
+    /// The request, with keys as they are stored.
+    request: Request,
+}
+
+/// Takes in the data of a Redis or Valkey. Errors are sentences for an operator, and name the key.
+pub struct Import<'n> {
+    node: &'n Node,
+    effects: PendingEffects,
+    database: Database,
+    /// Set between MULTI and EXEC: the database that was selected at MULTI.
+    transaction: Option<Database>,
+    queue: Vec<Step>,
+    queued_bytes: usize,
+}
+
+impl<'n> Import<'n> {
+    /// Prepares an import into this node.
+    pub fn new(node: &'n Node) -> Import<'n> {
+        let (effects, database) = (PendingEffects::default(), Database::FIRST);
+        Import { node, effects, database, transaction: None, queue: Vec::new(), queued_bytes: 0 }
+    }
+
+    /// Checks that this node has a place for all of a snapshot.
+    ///
+    /// # Errors
+    ///
+    /// A key is in a database beyond the last one.
+    pub fn check(&self, snapshot: &Snapshot) -> Result<(), String> {
+        let count = self.databases();
+        let mut keys = snapshot.entries.iter().map(|entry| Database::split(entry.key()));
+        match keys.find(|(database, _)| database.number() >= count) {
+            None => Ok(()),
+            Some((database, name)) => Err(about(database, name, &too_few(count))),
+        }
+    }
+
+    fn databases(&self) -> usize {
+        self.node.config().databases
+    }
+
+    /// Removes all keys, and takes the functions of a snapshot. [`Import::insert`] adds its keys.
+    ///
+    /// # Errors
+    ///
+    /// The functions are too large, or the log refuses them.
+    pub fn begin(&mut self, snapshot: &Snapshot) -> Result<(), String> {
+        self.abandon_transaction();
+        self.database = snapshot.selected;
+        forget_all(self.node);
+        self.set_libraries(&snapshot.libraries).map_err(|error| error.to_string())
+    }
+
+    /// Adds a key of a snapshot. It blocks while the disk is behind.
+    ///
+    /// # Errors
+    ///
+    /// The key exists, or the log refuses it.
+    pub fn insert(&mut self, mut entry: Entry) -> Result<(), String> {
+        let (node, slot) = (self.node, Slot::of_key(entry.key()));
+        let mut partition = node.keyspace.lock(slot.partition());
+        if partition.find(slot, entry.key()).is_some() {
+            let (database, name) = Database::split(entry.key());
+            return Err(about(database, name, "the snapshot has it twice"));
+        }
+        if node.log.store().is_some() {
+            self.effects.start(false);
+            dump::write_restore(&entry, &mut self.effects.payload);
+            let appended = node.log.append(slot, &self.effects.payload).map_err(|error| error.to_string())?;
+            self.effects.appended(appended);
+        }
+        entry.compress(node.config().compress_from_bytes);
+        partition.changed(slot, entry.key());
+        partition.insert(slot, entry);
+        drop(partition);
+        self.wait_for_disk()
+    }
+
+    fn wait_for_disk(&mut self) -> Result<(), String> {
+        match (self.effects.appended.take(), self.node.log.store()) {
+            (Some(appended), Some(store)) if appended.backpressure => {
+                store.wait_written_blocking(appended.generation).map_err(|error| error.to_string())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns true between MULTI and EXEC. Nothing of the transaction has run then.
+    pub fn in_transaction(&self) -> bool {
+        self.transaction.is_some()
+    }
+
+    /// Forgets a transaction whose end did not come.
+    pub fn abandon_transaction(&mut self) {
+        self.database = self.transaction.take().unwrap_or(self.database);
+        (self.queue, self.queued_bytes) = (Vec::new(), 0);
+    }
+
+    /// Runs the next command of the source, or keeps it until EXEC. It blocks while the disk is behind.
+    ///
+    /// # Errors
+    ///
+    /// This node lacks the command or its database, the command fails, or the log refuses its effects.
+    pub fn take(&mut self, args: Args<'_>) -> Result<(), String> {
+        match &args.at(0).to_ascii_lowercase()[..] {
+            b"ping" | b"replconf" => {}
+            b"multi" => self.transaction = Some(self.database),
+            b"exec" => self.transaction = None,
+            b"select" if args.len() == 2 => {
+                let number = args.int(1).ok().and_then(|number| usize::try_from(number).ok());
+                let unknown = || format!("this node cannot have the database {}", quoted(args.at(1)));
+                self.database = number.and_then(Database::new).ok_or_else(unknown)?;
+            }
+            _ => {
+                let step = self.step(args)?;
+                self.queued_bytes += step.request.memory();
+                self.queue.push(step);
+                if self.queued_bytes > QUERY_BUFFER_BYTES_MAX {
+                    return Err(format!("a transaction has more than {QUERY_BUFFER_BYTES_MAX} bytes"));
+                }
+            }
+        }
+        if self.in_transaction() || self.queue.is_empty() {
+            return Ok(());
+        }
+        let steps = std::mem::take(&mut self.queue);
+        self.queued_bytes = 0;
+        self.run_on_keys(&steps)?;
+        for step in steps.iter().filter(|step| step.command.is_none()) {
+            self.run_other(step.request.args()).map_err(|error| step.failed(&error))?;
+        }
+        self.wait_for_disk()
+    }
+
+    fn step(&self, args: Args<'_>) -> Result<Step, String> {
+        let (database, command) = (self.database, table::find(args.at(0)));
+        let refused = |why: &str| {
+            let (name, key) = (quoted(args.at(0)).to_uppercase(), args.get(1).unwrap_or_default());
+            about(database, key, &format!("{name}: {why}"))
+        };
+        let request = match command {
+            None if ["function", "publish", "spublish"].iter().any(|name| args.is(0, name))
+                && args.len() > 1 =>
+            {
+                Request::copy(&args)
+            }
+            None => return Err(refused("this node lacks the command")),
+            Some(command) if !command.spec.takes(args.len()) => {
+                return Err(refused("wrong number of arguments"));
+            }
+            Some(command) if database.number() >= self.databases() && command.spec.name != "flushall" => {
+                return Err(refused(&too_few(self.databases())));
+            }
+            Some(command) => {
+                let request = without_idle_options(&args);
+                database.stored_request(&command.spec, &request.args()).unwrap_or(request)
+            }
+        };
+        Ok(Step { command, database, request })
+    }
+
+    /// Runs the commands on keys as one write.
+    fn run_on_keys(&mut self, steps: &[Step]) -> Result<(), String> {
+        let (node, effects) = (self.node, &mut self.effects);
+        let Some(route) = route(steps) else { return Ok(()) };
+        let (mut locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
+        let clock = Clock::at(time::now_ms(), &node.config());
+        let used_now = clock.new_key();
+        effects.start(slot.is_none());
+        let outcome = steps.iter().try_for_each(|step| {
+            let (Some(command), args) = (step.command, step.request.args()) else { return Ok(()) };
+            let now_ms =
+                if needs_time(command, &args) { time_for(command, &args, &mut locks) } else { EARLIEST_MS };
+            let clock = Clock { now_ms, database: step.database, ..clock };
+            Transaction { node, locks: &mut locks, effects, slot, clock }
+                .run(
+                    (&command.spec, command.handler, args),
+                    &mut Reply::new(&mut Vec::new(), Protocol::Resp2),
+                )
+                .map_err(|error| step.failed(&error))?;
+            // To eviction, the keys would look as old as the time that the command saw.
+            each_entry(command, &args, &mut locks, |entry| entry.set_clock(used_now));
+            Ok(())
+        });
+        effects.next_command();
+        let finished = finish(node, &mut locks, effects, slot, None, clock);
+        drop(locks);
+        effects.removed.clear();
+        outcome.and(finished.map_err(|error| error.to_string()))
+    }
+
+    /// Runs PUBLISH, SPUBLISH or FUNCTION.
+    fn run_other(&mut self, args: Args<'_>) -> Result<(), CommandError> {
+        if !args.is(0, "function") {
+            let (pubsub, message) = (&self.node.pubsub, args.get(2).ok_or(CommandError::Syntax)?);
+            match args.is(0, "publish") {
+                true => pubsub.deliver(args.at(1), message),
+                false => pubsub.deliver_sharded(args.at(1), message),
+            };
+            return Ok(());
+        }
+        let global = self.node.keyspace.globals.get(Global::Functions);
+        let (mut kept, mut added): (Vec<&[u8]>, _) = (libraries::split(&global).collect(), Vec::new());
+        match (&args.at(1).to_ascii_lowercase()[..], args.len()) {
+            (b"flush", _) => kept.clear(),
+            (b"delete", 3) => kept.retain(|source| libraries::name(source) != Some(args.at(2))),
+            (b"load", 3..) => added.push(args.at(args.len() - 1).to_vec()),
+            (b"restore", 3..) => {
+                added =
+                    libraries::restore(args.at(2)).map_err(|error| CommandError::owned(error.to_string()))?;
+                kept.retain(|_| !(args.len() > 3 && args.is(3, "flush")));
+            }
+            _ => return Err(CommandError::Syntax),
+        }
+        kept.retain(|old| added.iter().all(|new| libraries::name(new) != libraries::name(old)));
+        kept.extend(added.iter().map(Vec::as_slice));
+        self.set_libraries(&kept)
+    }
+
+    fn set_libraries(&mut self, sources: &[impl AsRef<[u8]>]) -> Result<(), CommandError> {
+        let (globals, value) = (&self.node.keyspace.globals, libraries::join(sources));
+        if value.len() > GLOBAL_BYTES_MAX {
+            return Err(CommandError::owned(format!(
+                "the functions have more than {GLOBAL_BYTES_MAX} bytes"
+            )));
+        }
+        let _changing = globals.lock();
+        if *globals.get(Global::Functions) != *value {
+            self.effects.appended(self.node.log.append(Global::slot(), &Global::Functions.effect(&value))?);
+            globals.set(Global::Functions, &value);
+        }
+        Ok(())
+    }
+}
+
+impl Step {
+    /// Describes an error of the command, with its first key.
+    fn failed(&self, error: &CommandError) -> String {
+        let (args, mut first) = (self.request.args(), None);
+        if let Some(command) = self.command {
+            command.spec.keys.each(&args, &mut |index| first = first.or(Some(index)));
+        }
+        let why = format!("{}: {error}", quoted(args.at(0)).to_uppercase());
+        first.map_or(why.clone(), |index| about(self.database, Database::split(args.at(index)).1, &why))
+    }
+}
+
+fn about(database: Database, name: &[u8], why: &str) -> String {
+    format!("key '{}' in database {}: {why}", quoted(name), database.number())
+}
+
+fn too_few(count: usize) -> String {
+    format!("the settings give this node only {count} databases")
+}
+
+/// Copies a request. XADD and XTRIM lose two options that change nothing: Redis 8 adds `KEEPREF`, which asks
+/// for what they do anyway, and `LIMIT` stays when the source has made an approximate trimming exact.
+fn without_idle_options(args: &Args<'_>) -> Request {
+    if !args.is(0, "xadd") && !args.is(0, "xtrim") {
+        return Request::copy(args);
+    }
+    let (mut kept, mut at) = (vec![args.at(0), args.at(1)], 2);
+    while at < args.len() {
+        let (words, is_kept) = match &args.at(at).to_ascii_lowercase()[..] {
+            b"keepref" => (1, false),
+            b"limit" => (2, false),
+            b"nomkstream" => (1, true),
+            b"maxlen" | b"minid" => (if matches!(args.get(at + 1), Some(b"=" | b"~")) { 3 } else { 2 }, true),
+            // This is the id, and fields follow.
+            _ => (args.len(), true),
+        };
+        kept.extend(args.from(at).take(words).filter(|_| is_kept));
+        at += words;
+    }
+    Request::of(kept.into_iter())
+}
+
+/// Returns the locks for the commands on keys, if there are any.
+fn route(steps: &[Step]) -> Option<Route> {
+    let mut slots = Vec::new();
+    for (command, args) in steps.iter().filter_map(|step| Some((step.command?, step.request.args()))) {
+        let before = slots.len();
+        command.spec.keys.each(&args, &mut |index| slots.push(Slot::of_key(args.at(index))));
+        // SORT may read keys that it does not name.
+        if slots.len() == before || command.spec.flags & (flag::WHOLE | flag::KEY_PATTERNS) != 0 {
+            return Some(Route::All);
+        }
+    }
+    slots.sort_unstable_by_key(|slot| slot.number());
+    slots.dedup();
+    let mut partitions: Vec<_> = slots.iter().map(|slot| slot.partition()).collect();
+    partitions.dedup();
+    Some(if slots.len() > 1 { Route::Several(partitions) } else { Route::Slot(*slots.first()?) })
+}
+
+/// Returns true if a command stores the present time, or a time that counts from it. Since Redis 7, only
+/// RESTORE and commands on consumer groups come in such a form.
+fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
+    let has = |from: usize, option: &str| (from..args.len()).any(|at| args.is(at, option));
+    match command.spec.name {
+        "xadd" | "xautoclaim" | "xclaim" | "xgroup" | "xreadgroup" | "expire" | "pexpire" | "setex"
+        | "psetex" => true,
+        "set" => has(3, "ex") || has(3, "px"),
+        "restore" | "restore-asking" => !has(4, "absttl"),
+        _ => false,
+    }
+}
+
+/// Returns the present time, or the last one at which the keys of a command had not expired.
+fn time_for(command: &KeysCommand, args: &Args<'_>, locks: &mut dyn Partitions) -> u64 {
+    let mut now_ms = time::now_ms();
+    each_entry(command, args, locks, |entry| now_ms = now_ms.min(entry.deadline()));
+    now_ms
+}
+
+/// Visits the entries of the keys that a command names, also the expired ones.
+fn each_entry(
+    command: &KeysCommand,
+    args: &Args<'_>,
+    locks: &mut dyn Partitions,
+    mut visit: impl FnMut(&mut Entry),
+) {
+    command.spec.keys.each(args, &mut |index| {
+        let (key, slot) = (args.at(index), Slot::of_key(args.at(index)));
+        let partition = locks.partition(slot.partition());
+        if let Some(entry) = partition.find(slot, key).and_then(|position| partition.at_mut(slot, position)) {
+            visit(entry);
+        }
+    });
+}

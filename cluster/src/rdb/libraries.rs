@@ -1,0 +1,67 @@
+//! Libraries of functions. RDB has their source texts, and so has the global of a node.
+
+use shared::resp::write;
+
+use super::encoding::{Input, put_string};
+use super::error::Error;
+use super::version::Version;
+
+/// The opcode before the source text of a library.
+pub(super) const LIBRARY: u8 = 0xf5;
+
+/// Splits the value of the global into its source texts.
+pub fn split(mut global: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let line = global.split_off(..global.iter().position(|byte| *byte == b'\n')? + 1)?;
+        let size: usize = std::str::from_utf8(line.get(1..)?).ok()?.trim_end().parse().ok()?;
+        global.split_off(..size.checked_add(2)?)?.get(..size)
+    })
+}
+
+/// Returns the value of the global with these source texts.
+pub fn join(sources: &[impl AsRef<[u8]>]) -> Vec<u8> {
+    let mut global = Vec::new();
+    sources.iter().for_each(|source| write::bulk(&mut global, source.as_ref()));
+    global
+}
+
+/// Returns the name that the first line of a source text gives: `#!lua name=NAME`.
+pub fn name(source: &[u8]) -> Option<&[u8]> {
+    let line = source.split(|byte| *byte == b'\n').next()?;
+    line.split(u8::is_ascii_whitespace).find_map(|word| {
+        let (option, name) = word.split_at_checked("name=".len())?;
+        let name = name.strip_prefix(b"\"").and_then(|name| name.strip_suffix(b"\"")).unwrap_or(name);
+        option.eq_ignore_ascii_case(b"name=").then_some(name)
+    })
+}
+
+/// Appends the libraries of a global as records of a file.
+pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
+    for source in split(global) {
+        out.push(LIBRARY);
+        put_string(out, source);
+    }
+}
+
+/// Returns the payload of FUNCTION DUMP for the value of the global.
+pub fn dump(global: &[u8]) -> Vec<u8> {
+    let mut body = Vec::new();
+    write(global, &mut body);
+    Version::COMMON.seal(body)
+}
+
+/// Returns the source texts in a payload of FUNCTION DUMP.
+///
+/// # Errors
+///
+/// [`Error::Envelope`] if version or checksum are wrong. Another one if it holds anything but libraries.
+pub fn restore(payload: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
+    let (mut input, mut sources) = (Input::new(Version::unseal(payload)?.1), Vec::new());
+    while !input.rest().is_empty() {
+        if input.byte()? != LIBRARY {
+            return Err(Error::Damaged("it holds something that is no library"));
+        }
+        sources.push(input.string()?.into_owned());
+    }
+    Ok(sources)
+}

@@ -1,0 +1,264 @@
+//! Streams: entries in listpacks, then counters, then consumer groups.
+//!
+//! A listpack begins with its numbers of live and deleted entries, and with the field names of its first
+//! entry. Each entry has flags, its id as a difference to the id of the listpack, its fields, and the number
+//! of its elements.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use shared::limits::REQUEST_ARGS_MAX;
+
+use super::encoding::{Input, put_length, put_string};
+use super::error::Error;
+use super::packed::{Elements, Listpack, Packing};
+use crate::keyspace::value::stream::{Entry, Group, Stream, StreamId};
+
+// Flags of an entry.
+const DELETED: i64 = 1;
+const SAME_NAMES: i64 = 2;
+
+/// A listpack that is written ends with this many entries, or beyond this size.
+const LISTPACK_ENTRIES_MAX: usize = 100;
+const LISTPACK_BYTES: usize = 4_096;
+
+/// Most fields of an entry. No request could add one with more.
+const FIELDS_MAX: usize = REQUEST_ARGS_MAX / 2;
+
+/// Length of an id in its binary form.
+const ID_BYTES: usize = 16;
+
+const MISCOUNTED: Error = Error::Damaged("a stream has a wrong count");
+const UNORDERED: Error = Error::Damaged("ids of a stream do not ascend");
+
+/// The layouts of a stream. Each one adds to the one before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Layout {
+    /// Redis 5.
+    First,
+    /// Redis 7.0. This one is written.
+    WithCounters,
+    /// Redis 7.2 and Valkey.
+    WithActiveTimes,
+    /// Redis 8.6: `XADD … IDMP`.
+    WithProducers,
+    /// Redis 8.8: XNACK.
+    WithReleasedEntries,
+}
+
+pub(super) fn read(input: &mut Input<'_>, layout: Layout) -> Result<Stream, Error> {
+    let mut stream = Stream::new();
+    for _ in 0..input.length()? {
+        let base = (*input.string()?).try_into().map_err(|_| Error::Damaged("an id has a wrong length"))?;
+        let listpack = input.string()?;
+        read_entries(&mut stream, of_binary(base), &listpack, input)?;
+    }
+    if input.length()? != stream.len() {
+        return Err(MISCOUNTED);
+    }
+    let last_id = read_id(input)?;
+    if last_id < stream.last_id() {
+        return Err(UNORDERED);
+    }
+    stream.set_past(last_id, None, None);
+    if layout >= Layout::WithCounters {
+        let (_first_id, max_deleted_id, entries_added) = (read_id(input)?, read_id(input)?, input.length()?);
+        if entries_added < stream.len() || i64::try_from(entries_added).is_err() {
+            return Err(MISCOUNTED);
+        }
+        stream.set_past(last_id, Some(entries_added), Some(max_deleted_id));
+    }
+    for _ in 0..input.length()? {
+        if !stream.add_group(&input.string()?, read_group(input, layout)?) {
+            return Err(Error::Damaged("two consumer groups have one name"));
+        }
+    }
+    if layout >= Layout::WithProducers {
+        // The limits and the statistics mean nothing without producers.
+        let (_duration_s, _ids_max) = (input.length()?, input.length()?);
+        if input.length()? != 0 {
+            return Err(Error::Lacks("the ids that a stream remembers of producers (XADD IDMP)".into()));
+        }
+        let (_added, _duplicates) = (input.length()?, input.length()?);
+    }
+    Ok(stream)
+}
+
+/// Adds the entries of a listpack to a stream. `input` counts the memory that they gain.
+fn read_entries(
+    stream: &mut Stream,
+    base: StreamId,
+    listpack: &[u8],
+    input: &mut Input<'_>,
+) -> Result<(), Error> {
+    let mut elements = Elements::open(Packing::Listpack, listpack)?;
+    let (live, _deleted, before) = (elements.integer()?, elements.integer()?, stream.len());
+    let count = |elements: &mut Elements<'_>| {
+        let count = usize::try_from(elements.integer()?).ok();
+        count.filter(|count| (1..=FIELDS_MAX).contains(count)).ok_or(MISCOUNTED)
+    };
+    let names = (0..count(&mut elements)?).map(|_| elements.string()).collect::<Result<Vec<_>, _>>()?;
+    let names_bytes = names.iter().map(|name| name.len()).sum::<usize>();
+    elements.integer()?;
+    while elements.has_more()? {
+        let flags = elements.integer()?;
+        let ms = base.ms.wrapping_add_signed(elements.integer()?);
+        let id = StreamId::new(ms, base.seq.wrapping_add_signed(elements.integer()?));
+        let mut fields = Vec::new();
+        if flags & SAME_NAMES != 0 {
+            input.expand(names_bytes)?;
+            for name in &names {
+                fields.push((Cow::Borrowed(&**name), elements.string()?));
+            }
+        } else {
+            for _ in 0..count(&mut elements)? {
+                fields.push((elements.string()?, elements.string()?));
+            }
+        }
+        elements.integer()?;
+        if flags & DELETED == 0 && !stream.append(id, fields.iter().map(|(name, value)| (&**name, &**value)))
+        {
+            return Err(UNORDERED);
+        }
+    }
+    if u64::try_from(live) == Ok(stream.len() - before) { Ok(()) } else { Err(MISCOUNTED) }
+}
+
+fn read_group(input: &mut Input<'_>, layout: Layout) -> Result<Group, Error> {
+    const MISPLACED: Error = Error::Damaged("a pending entry does not belong to exactly one consumer");
+    let last_id = read_id(input)?;
+    let entries_read = if layout >= Layout::WithCounters { known(input.length()?) } else { None };
+    let (mut group, mut pending) = (Group::new(last_id, entries_read), BTreeMap::new());
+    for _ in 0..input.length()? {
+        let (id, delivered_ms) = (of_binary(input.array()?), read_time(input)?.unwrap_or(0));
+        if pending.insert(id, (delivered_ms, input.length()?)).is_some() {
+            return Err(MISPLACED);
+        }
+    }
+    for _ in 0..input.length()? {
+        let (name, seen_ms) = (input.string()?, read_time(input)?);
+        let active_ms = if layout >= Layout::WithActiveTimes { read_time(input)? } else { seen_ms };
+        if !group.set_consumer(&name, seen_ms.unwrap_or(0), active_ms) {
+            return Err(Error::Damaged("two consumers have one name"));
+        }
+        for _ in 0..input.length()? {
+            let id = of_binary(input.array()?);
+            let (delivered_ms, deliveries) = pending.remove(&id).ok_or(MISPLACED)?;
+            group.set_pending(id, &name, delivered_ms, deliveries);
+        }
+    }
+    if layout >= Layout::WithReleasedEntries && input.length()? != 0 {
+        return Err(Error::Lacks("pending entries without a consumer (XNACK)".into()));
+    }
+    if pending.is_empty() { Ok(group) } else { Err(MISPLACED) }
+}
+
+/// Returns a number unless it stands for a negative one, which means that there is none.
+fn known(number: u64) -> Option<u64> {
+    i64::try_from(number).is_ok().then_some(number)
+}
+
+fn read_time(input: &mut Input<'_>) -> Result<Option<u64>, Error> {
+    Ok(known(u64::from_le_bytes(input.array()?)))
+}
+
+fn read_id(input: &mut Input<'_>) -> Result<StreamId, Error> {
+    Ok(StreamId::new(input.length()?, input.length()?))
+}
+
+fn put_id(out: &mut Vec<u8>, id: StreamId) {
+    put_length(out, id.ms);
+    put_length(out, id.seq);
+}
+
+fn of_binary(bytes: [u8; ID_BYTES]) -> StreamId {
+    let both = u128::from_be_bytes(bytes);
+    StreamId::new((both >> 64) as u64, both as u64)
+}
+
+fn binary(id: StreamId) -> [u8; ID_BYTES] {
+    (u128::from(id.ms) << 64 | u128::from(id.seq)).to_be_bytes()
+}
+
+/// Returns true if all servers store the entries of a stream in the same way.
+pub(super) fn has_common_form(stream: &Stream) -> bool {
+    let mut fields = stream.range(StreamId::MIN, StreamId::MAX).flat_map(|entry| entry.fields);
+    fields.all(|(name, value)| Listpack::has_common_form(name) && Listpack::has_common_form(value))
+}
+
+/// Appends a stream with [`Layout::WithCounters`]. That has no place for the time at which a consumer was
+/// last active. Readers take the time at which it was last seen.
+pub(super) fn write(stream: &Stream, out: &mut Vec<u8>) {
+    let mut entries = stream.range(StreamId::MIN, StreamId::MAX);
+    let (mut count, mut listpacks) = (0, Vec::new());
+    while let Some(first) = entries.next() {
+        let size =
+            |entry: &Entry<'_>| entry.fields.clone().map(|(name, it)| name.len() + it.len()).sum::<usize>();
+        let (mut bytes, mut together) = (size(&first), vec![first]);
+        while bytes < LISTPACK_BYTES
+            && together.len() < LISTPACK_ENTRIES_MAX
+            && let Some(entry) = entries.next()
+        {
+            bytes += size(&entry);
+            together.push(entry);
+        }
+        write_entries(&together, &mut listpacks);
+        count += 1;
+    }
+    put_length(out, count);
+    out.append(&mut listpacks);
+    put_length(out, stream.len());
+    for id in [stream.last_id(), stream.first_id(), stream.max_deleted_id()] {
+        put_id(out, id);
+    }
+    put_length(out, stream.entries_added());
+    put_length(out, stream.groups().len() as u64);
+    for (name, group) in stream.groups() {
+        put_string(out, name);
+        write_group(group, out);
+    }
+}
+
+fn write_entries(entries: &[Entry<'_>], out: &mut Vec<u8>) {
+    let (Some(first), mut listpack) = (entries.first(), Listpack::default()) else { return };
+    let names = first.fields.clone().map(|(name, _)| name);
+    [entries.len(), 0, names.len()].into_iter().for_each(|count| listpack.integer(count as i64));
+    names.clone().for_each(|name| listpack.string(name));
+    listpack.integer(0);
+    for Entry { id, fields } in entries {
+        let (count, is_same) = (fields.len() as i64, fields.clone().map(|(name, _)| name).eq(names.clone()));
+        listpack.integer(if is_same { SAME_NAMES } else { 0 });
+        listpack.integer(id.ms.wrapping_sub(first.id.ms) as i64);
+        listpack.integer(id.seq.wrapping_sub(first.id.seq) as i64);
+        if !is_same {
+            listpack.integer(count);
+        }
+        for (name, value) in fields.clone() {
+            if !is_same {
+                listpack.string(name);
+            }
+            listpack.string(value);
+        }
+        listpack.integer(if is_same { 3 + count } else { 4 + 2 * count });
+    }
+    put_string(out, &binary(first.id));
+    put_string(out, &listpack.finish());
+}
+
+fn write_group(group: &Group, out: &mut Vec<u8>) {
+    put_id(out, group.last_id);
+    put_length(out, group.entries_read.unwrap_or(u64::MAX));
+    put_length(out, group.pending().len() as u64);
+    for (id, pending) in group.pending() {
+        out.extend_from_slice(&binary(*id));
+        out.extend_from_slice(&pending.delivered_ms.to_le_bytes());
+        put_length(out, pending.deliveries);
+    }
+    put_length(out, group.consumers().len() as u64);
+    for (name, consumer) in group.consumers() {
+        put_string(out, name);
+        out.extend_from_slice(&consumer.seen_ms.to_le_bytes());
+        put_length(out, consumer.pending().len() as u64);
+        consumer.pending().iter().for_each(|id| out.extend_from_slice(&binary(*id)));
+    }
+}

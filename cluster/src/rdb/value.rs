@@ -1,0 +1,265 @@
+//! Values of all types, in each of the forms that RDB has for them.
+
+use shared::limits::BULK_BYTES_MAX;
+
+use super::encoding::{Input, put_length, put_string, too_large};
+use super::error::Error;
+use super::packed::{Elements, Packing};
+use super::stream::{self, Layout};
+use super::version::Version;
+use crate::keyspace::dump;
+use crate::keyspace::entry::{Entry, NEVER};
+use crate::keyspace::value::list::End;
+use crate::keyspace::value::sorted_set::Change;
+use crate::keyspace::value::{Hash, List, Set, SortedSet, Value};
+
+// The numbers of the types.
+const STRING: u8 = 0;
+const LIST: u8 = 1;
+const SET: u8 = 2;
+const ZSET_WITH_TEXTS: u8 = 3;
+const HASH: u8 = 4;
+const ZSET: u8 = 5;
+const MODULE: u8 = 7;
+const HASH_ZIPMAP: u8 = 9;
+const LIST_ZIPLIST: u8 = 10;
+const SET_INTSET: u8 = 11;
+const ZSET_ZIPLIST: u8 = 12;
+const HASH_ZIPLIST: u8 = 13;
+const LIST_OF_ZIPLISTS: u8 = 14;
+const STREAM_1: u8 = 15;
+const HASH_LISTPACK: u8 = 16;
+const ZSET_LISTPACK: u8 = 17;
+const LIST_OF_LISTPACKS: u8 = 18;
+const STREAM_2: u8 = 19;
+const SET_LISTPACK: u8 = 20;
+const STREAM_3: u8 = 21;
+const VALKEY_EXPIRING_HASH: u8 = 22;
+const REDIS_EXPIRING_HASH: u8 = 24;
+const REDIS_EXPIRING_HASH_LISTPACK: u8 = 25;
+const REDIS_STREAM_4: u8 = 26;
+const REDIS_STREAM_5: u8 = 27;
+const REDIS_ARRAY: u8 = 28;
+
+const TWICE: Error = Error::Damaged("a value has an element twice");
+
+/// Returns the type as which an entry is written, and the version that a reader must know.
+pub(super) fn form(entry: &Entry) -> (u8, Version) {
+    let kind = match entry.as_object() {
+        None => STRING,
+        Some(Value::Hash(hash)) if has_deadlines(hash) => return (VALKEY_EXPIRING_HASH, Version::VALKEY),
+        Some(Value::Hash(_)) => HASH,
+        Some(Value::List(_)) => LIST,
+        Some(Value::Set(_)) => SET,
+        Some(Value::SortedSet(_)) => ZSET,
+        Some(Value::Stream(it)) if !stream::has_common_form(it) => return (STREAM_2, Version::VALKEY),
+        Some(Value::Stream(_)) => STREAM_2,
+    };
+    (kind, Version::COMMON)
+}
+
+fn has_deadlines(hash: &Hash) -> bool {
+    hash.earliest_deadline() != NEVER
+}
+
+/// Appends the value of an entry, as the type that [`form`] returns.
+pub(super) fn write(entry: &Entry, out: &mut Vec<u8>) {
+    match entry.as_object() {
+        None => put_string(out, &entry.as_string().unwrap_or_default()),
+        Some(Value::Hash(hash)) => {
+            let has_deadlines = has_deadlines(hash);
+            put_length(out, hash.len() as u64);
+            for (name, value) in hash.iter() {
+                put_string(out, name);
+                put_string(out, value);
+                if has_deadlines {
+                    // Valkey also has all ones for a field that stays.
+                    out.extend_from_slice(&hash.deadline(name).to_le_bytes());
+                }
+            }
+        }
+        Some(Value::List(list)) => {
+            put_length(out, list.len() as u64);
+            list.iter_from(0).for_each(|element| put_string(out, element));
+        }
+        Some(Value::Set(set)) => {
+            put_length(out, set.len() as u64);
+            set.iter().for_each(|member| put_string(out, &member));
+        }
+        Some(Value::SortedSet(set)) => {
+            put_length(out, set.len() as u64);
+            for scored in set.iter() {
+                put_string(out, scored.member);
+                out.extend_from_slice(&scored.score.to_le_bytes());
+            }
+        }
+        Some(Value::Stream(stream)) => stream::write(stream, out),
+    }
+}
+
+/// Reads a value of this type. Returns `None` for a collection without elements, as old files have them.
+pub(super) fn read(
+    input: &mut Input<'_>,
+    (kind, version): (u8, Version),
+    key: &[u8],
+    deadline: u64,
+    clock: u32,
+) -> Result<Option<Entry>, Error> {
+    let entry = if kind == STRING {
+        Entry::string(key, &input.string()?, deadline, clock)
+    } else {
+        match collection(input, kind, version)? {
+            value if value.is_empty() => return Ok(None),
+            value => Entry::object(key, value, deadline, clock),
+        }
+    };
+    // The log gets the value as one argument of a request.
+    if entry.memory() > BULK_BYTES_MAX / 16 {
+        let mut logged = Vec::new();
+        dump::dump(&entry, &mut logged);
+        if logged.len() + 2 > BULK_BYTES_MAX || key.len() > BULK_BYTES_MAX {
+            return Err(too_large());
+        }
+    }
+    Ok(Some(entry))
+}
+
+fn collection(input: &mut Input<'_>, kind: u8, version: Version) -> Result<Value, Error> {
+    let is_valkey = version == Version::VALKEY;
+    Ok(match kind {
+        LIST | LIST_ZIPLIST | LIST_OF_ZIPLISTS | LIST_OF_LISTPACKS => list(input, kind)?.into(),
+        SET | SET_INTSET | SET_LISTPACK => set(input, kind)?.into(),
+        ZSET | ZSET_WITH_TEXTS | ZSET_ZIPLIST | ZSET_LISTPACK => sorted_set(input, kind)?.into(),
+        HASH | HASH_ZIPMAP | HASH_ZIPLIST | HASH_LISTPACK => hash(input, kind)?.into(),
+        VALKEY_EXPIRING_HASH if is_valkey => hash(input, kind)?.into(),
+        REDIS_EXPIRING_HASH | REDIS_EXPIRING_HASH_LISTPACK if !is_valkey => hash(input, kind)?.into(),
+        STREAM_1 => stream::read(input, Layout::First)?.into(),
+        STREAM_2 => stream::read(input, Layout::WithCounters)?.into(),
+        STREAM_3 => stream::read(input, Layout::WithActiveTimes)?.into(),
+        REDIS_STREAM_4 if !is_valkey => stream::read(input, Layout::WithProducers)?.into(),
+        REDIS_STREAM_5 if !is_valkey => stream::read(input, Layout::WithReleasedEntries)?.into(),
+        MODULE => return Err(Error::Lacks(format!("a value of the module type {}", module_name(input)?))),
+        REDIS_ARRAY if !is_valkey => return Err(Error::Lacks("an array".into())),
+        _ => return Err(Error::Lacks(format!("a value of the RDB type {kind}"))),
+    })
+}
+
+/// Reads the id of a module's type. Its upper 54 bits are nine letters.
+pub(super) fn module_name(input: &mut Input<'_>) -> Result<String, Error> {
+    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    let id = input.length()?;
+    Ok((0..9).map(|index| char::from(LETTERS[(id >> (58 - 6 * index)) as usize & 63])).collect())
+}
+
+/// Reads a string of packed elements, and calls `take` until it has read them all.
+fn unpack(
+    input: &mut Input<'_>,
+    kind: u8,
+    mut take: impl FnMut(&mut Elements<'_>) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let packing = match kind {
+        HASH_ZIPMAP => Packing::Zipmap,
+        SET_INTSET => Packing::Intset,
+        LIST_ZIPLIST | LIST_OF_ZIPLISTS | ZSET_ZIPLIST | HASH_ZIPLIST => Packing::Ziplist,
+        _ => Packing::Listpack,
+    };
+    let bytes = input.string()?;
+    let mut elements = Elements::open(packing, &bytes)?;
+    while elements.has_more()? {
+        take(&mut elements)?;
+    }
+    Ok(())
+}
+
+fn list(input: &mut Input<'_>, kind: u8) -> Result<List, Error> {
+    let mut list = List::new();
+    let nodes = if kind == LIST_ZIPLIST { 1 } else { input.length()? };
+    for _ in 0..nodes {
+        let is_plain = match kind {
+            LIST_OF_LISTPACKS => match input.length()? {
+                container @ (1 | 2) => container == 1,
+                _ => return Err(Error::Damaged("a node of a list has an unknown form")),
+            },
+            _ => kind == LIST,
+        };
+        if is_plain {
+            list.push(End::Right, &input.string()?);
+        } else {
+            unpack(input, kind, |elements| elements.string().map(|element| list.push(End::Right, &element)))?;
+        }
+    }
+    Ok(list)
+}
+
+fn set(input: &mut Input<'_>, kind: u8) -> Result<Set, Error> {
+    let mut set = Set::new();
+    let mut add = |member: &[u8]| if set.add(member) { Ok(()) } else { Err(TWICE) };
+    match kind {
+        SET => (0..input.length()?).try_for_each(|_| add(&input.string()?))?,
+        _ => unpack(input, kind, |elements| add(&elements.string()?))?,
+    }
+    Ok(set)
+}
+
+fn sorted_set(input: &mut Input<'_>, kind: u8) -> Result<SortedSet, Error> {
+    let mut set = SortedSet::new();
+    let mut add = |member: &[u8], score: f64| match score.is_nan() {
+        true => Err(Error::Damaged("a score is not a number")),
+        false if set.insert(member, score) == Change::Added => Ok(()),
+        false => Err(TWICE),
+    };
+    let parse =
+        |text: &[u8]| std::str::from_utf8(text).ok().and_then(|it| it.parse().ok()).unwrap_or(f64::NAN);
+    match kind {
+        ZSET => (0..input.length()?)
+            .try_for_each(|_| add(&input.string()?, f64::from_le_bytes(input.array()?)))?,
+        ZSET_WITH_TEXTS => (0..input.length()?).try_for_each(|_| {
+            let member = input.string()?;
+            let score = match input.byte()? {
+                253 => f64::NAN,
+                254 => f64::INFINITY,
+                255 => f64::NEG_INFINITY,
+                size => parse(input.take(size.into())?),
+            };
+            add(&member, score)
+        })?,
+        _ => unpack(input, kind, |elements| add(&elements.string()?, parse(&elements.string()?)))?,
+    }
+    Ok(set)
+}
+
+fn hash(input: &mut Input<'_>, kind: u8) -> Result<Hash, Error> {
+    let mut hash = Hash::new();
+    let mut add = |name: &[u8], value: &[u8], deadline: u64| {
+        if !hash.set(name, value) {
+            return Err(TWICE);
+        }
+        if deadline != NEVER {
+            i64::try_from(deadline).map_err(|_| Error::Damaged("a field expires before 1970"))?;
+            hash.set_deadline(name, deadline);
+        }
+        Ok(())
+    };
+    match kind {
+        HASH => (0..input.length()?).try_for_each(|_| add(&input.string()?, &input.string()?, NEVER))?,
+        VALKEY_EXPIRING_HASH => (0..input.length()?)
+            .try_for_each(|_| add(&input.string()?, &input.string()?, u64::from_le_bytes(input.array()?)))?,
+        REDIS_EXPIRING_HASH => {
+            let earliest = u64::from_le_bytes(input.array()?);
+            for _ in 0..input.length()? {
+                let deadline =
+                    input.length()?.checked_sub(1).map_or(NEVER, |later| earliest.wrapping_add(later));
+                add(&input.string()?, &input.string()?, deadline)?;
+            }
+        }
+        REDIS_EXPIRING_HASH_LISTPACK => {
+            let _earliest = input.take(8)?;
+            unpack(input, kind, |elements| {
+                let (name, value, deadline) = (elements.string()?, elements.string()?, elements.integer()?);
+                add(&name, &value, if deadline == 0 { NEVER } else { deadline as u64 })
+            })?;
+        }
+        _ => unpack(input, kind, |elements| add(&elements.string()?, &elements.string()?, NEVER))?,
+    }
+    Ok(hash)
+}

@@ -1,0 +1,89 @@
+//! REPLCONF and SYNC, as far as `redis-cli --rdb` needs them: all data as an RDB file.
+
+use std::sync::Arc;
+
+use shared::limits::PARTITIONS;
+use shared::rt::time;
+use shared::slot::Slot;
+
+use crate::command::{Args, CommandError, Reply};
+use crate::keyspace::globals::Global;
+use crate::node::Node;
+use crate::rdb::file::Writer;
+use crate::server::blocked::BlockedOn;
+use crate::server::command::SessionContext;
+
+/// `REPLCONF [option value]…`
+///
+/// # Errors
+///
+/// An option is unknown or has no valid value.
+pub fn replconf(
+    context: &mut SessionContext<'_>,
+    args: Args<'_>,
+    reply: &mut Reply<'_>,
+) -> Result<(), CommandError> {
+    if args.len().is_multiple_of(2) {
+        return Err(CommandError::Syntax);
+    }
+    let wish = &mut context.session.snapshot;
+    for at in (1..args.len()).step_by(2) {
+        match &args.at(at).to_ascii_lowercase()[..] {
+            b"rdb-only" => wish.rdb_only = args.int(at + 1)? != 0,
+            b"rdb-filter-only" if args.is(at + 1, "functions") => wish.functions_only = true,
+            // These describe the client. Every client can read what this node sends.
+            b"capa" | b"listening-port" | b"ip-address" | b"version" => {}
+            _ => {
+                let option = crate::rdb::file::quoted(args.at(at));
+                return Err(CommandError::owned(format!("ERR Unrecognized REPLCONF option: {option}")));
+            }
+        }
+    }
+    reply.ok();
+    Ok(())
+}
+
+/// `SYNC`: sends the length of a snapshot and its bytes, without the line end of a bulk string.
+///
+/// # Errors
+///
+/// The client did not say `REPLCONF rdb-only 1`, so it expects later writes too.
+pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
+    let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
+    if !wish.rdb_only {
+        return Err(CommandError::text(
+            "ERR only another rustidocs-node can follow this node. For a snapshot, use redis-cli --rdb",
+        ));
+    }
+    context.block_on(BlockedOn::Reply(Box::pin(async move {
+        match snapshot(&node, wish.functions_only) {
+            Ok(mut bytes) => {
+                bytes.splice(..0, format!("${}\r\n", bytes.len()).into_bytes());
+                bytes
+            }
+            Err(error) => format!("-{error}\r\n").into_bytes(),
+        }
+    })));
+    Ok(())
+}
+
+/// Returns the data of one moment. All partitions are locked, and each is released when it is written.
+fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
+    let partitions = if functions_only { 0 } else { PARTITIONS };
+    let locked: Vec<_> = (0..partitions).map(|index| node.keyspace.lock(index)).collect();
+    if node.replication.is_partial() {
+        return Err(CommandError::Loading);
+    }
+    let mut writer = Writer::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
+    for (index, partition) in locked.into_iter().enumerate() {
+        // The old owner has all keys of a slot that is still arriving.
+        let is_here = |slot: &Slot| !node.slot_migrations.is_importing(*slot);
+        for slot in partition.slots_in_use(index).into_iter().filter(is_here) {
+            partition.table(slot).iter().for_each(|entry| writer.add(entry));
+        }
+    }
+    if let Some(key) = writer.only_for_valkey() {
+        tracing::warn!(key, "a snapshot has a value that Valkey can read, and Redis cannot: see MOVING.md");
+    }
+    Ok(writer.finish())
+}
