@@ -174,6 +174,9 @@ fn lag_and_the_last_entry_are_told_and_what_another_primary_sends_is_taken() {
         ("XREADGROUP GROUP g c COUNT 1 NOACK STREAMS s >", ":2, $lag, :3"),
         ("XDEL s 3", ":2, $lag, $null"),
         ("XREADGROUP GROUP g c NOACK STREAMS s >", ":5, $lag, :0"),
+        ("XTRIM s MINID 4", ":5, $lag, :0"),
+        ("XGROUP SETID s g 2", "$null, $lag, $null"),
+        ("XGROUP SETID s g 3", "$null, $lag, :2"),
     ] {
         client.say(line);
         let groups = client.say("XINFO GROUPS s");

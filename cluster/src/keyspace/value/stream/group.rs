@@ -226,7 +226,9 @@ impl Stream {
             return Some(self.entries_added);
         }
         let first_id = self.first_id();
-        let known = id < self.last_id && id <= first_id && self.max_deleted_id < first_id;
+        // As in Valkey, a deletion after the id makes it unknown, also if that part was trimmed since.
+        let whole = self.max_deleted_id < first_id && (id == StreamId::MIN || self.max_deleted_id <= id);
+        let known = whole && id < self.last_id && id <= first_id;
         known.then(|| self.entries_added.saturating_sub(self.len) + u64::from(id == first_id))
     }
 
