@@ -172,6 +172,11 @@ impl<'o> Reply<'o> {
         self.out.len() == self.start
     }
 
+    /// Returns the output, for one encoded value to be appended.
+    pub(crate) fn output(&mut self) -> &mut Vec<u8> {
+        self.out
+    }
+
     /// Appends bytes that are already encoded for this client.
     pub fn encoded(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);

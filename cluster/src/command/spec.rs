@@ -53,6 +53,8 @@ pub mod flag {
     pub const WHOLE_SLOT: u32 = 1 << 22;
     /// The command may read keys by the patterns of SORT.
     pub const KEY_PATTERNS: u32 = 1 << 23;
+    /// The command runs a script or function, which may use other keys than those that it names.
+    pub const SCRIPT: u32 = 1 << 24;
 }
 
 /// Positions of the keys in a request.

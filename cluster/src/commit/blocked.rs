@@ -116,8 +116,9 @@ fn serve_one(
     clock: Clock,
     client: &Arc<BlockedClient>,
 ) -> bool {
-    // If the locks of several slots are needed, only the client itself can take them.
-    if client.retries || slot.is_none() {
+    // If the locks of several slots are needed, only the client itself can take them. In a cluster, nobody
+    // has checked that this node serves its slot.
+    if client.retries || slot.is_none() && clock.is_cluster {
         client.wake(Wake::Retry);
         return true;
     }

@@ -38,12 +38,12 @@ const TRIES_PER_SAMPLE: usize = 8;
 /// Most steps of the hands of SIEVE for one eviction. After so many used keys, a random one is evicted.
 const SIEVE_STEPS_MAX: usize = 256;
 
-/// Memory of all data, bytes.
+/// Memory of all data, bytes. It is never 0, so `maxmemory 1` refuses the first write too, as in Redis.
 pub fn used(node: &Node) -> u64 {
     let bytes = |stats: &PartitionStats| {
         stats.memory() + stats.keys() * TABLE_ENTRY_BYTES + stats.sieve_len().0 * TICKET_BYTES
     };
-    node.keyspace.stats().map(bytes).sum::<usize>() as u64
+    (size_of_val(&node.keyspace) + node.keyspace.stats().map(bytes).sum::<usize>()) as u64
 }
 
 /// Frees memory according to the policy. Returns false if nothing more can be evicted.

@@ -193,25 +193,30 @@ impl<'n> Import<'n> {
     fn run_on_keys(&mut self, steps: &[Step]) -> Result<(), String> {
         let (node, effects) = (self.node, &mut self.effects);
         let Some(route) = route(steps) else { return Ok(()) };
-        let (mut locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
+        let (locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
         let clock = Clock::at(time::now_ms(), &node.config());
         let used_now = clock.new_key();
         effects.start(slot.is_none());
+        let mut running = Transaction { node, locks, effects, slot, clock, served: None, moving: None };
         let outcome = steps.iter().try_for_each(|step| {
             let (Some(command), args) = (step.command, step.request.args()) else { return Ok(()) };
-            let now_ms =
-                if needs_time(command, &args) { time_for(command, &args, &mut locks) } else { EARLIEST_MS };
-            let clock = Clock { now_ms, database: step.database, ..clock };
-            Transaction { node, locks: &mut locks, effects, slot, clock }
+            let now_ms = if needs_time(command, &args) {
+                time_for(command, &args, &mut running.locks)
+            } else {
+                EARLIEST_MS
+            };
+            running.clock = Clock { now_ms, database: step.database, ..clock };
+            running
                 .run(
                     (&command.spec, command.handler, args),
                     &mut Reply::new(&mut Vec::new(), Protocol::Resp2),
                 )
                 .map_err(|error| step.failed(&error))?;
             // To eviction, the keys would look as old as the time that the command saw.
-            each_entry(command, &args, &mut locks, |entry| entry.set_clock(used_now));
+            each_entry(command, &args, &mut running.locks, |entry| entry.set_clock(used_now));
             Ok(())
         });
+        let Transaction { mut locks, effects, .. } = running;
         effects.next_command();
         let finished = finish(node, &mut locks, effects, slot, None, clock);
         drop(locks);

@@ -10,6 +10,7 @@
 //! - [`route`]: finds the locks for a request, and checks that this node serves its slot.
 //! - [`effects`]: appends effects to the log; [`blocked`]: clients that wait for keys.
 //! - [`moving`]: slots and keys that move to another node.
+//! - [`undeclared`]: keys that a script names while it runs.
 //! - [`globals`]: values that belong to no slot.
 //! - [`import`]: snapshots and commands of a Redis or Valkey.
 //! - [`removal`]: keys that the node removes by itself; [`eviction`]: removes keys when the data is larger
@@ -23,6 +24,7 @@ pub mod import;
 mod moving;
 mod removal;
 pub mod route;
+mod undeclared;
 
 use shared::slot::Slot;
 
@@ -134,15 +136,21 @@ pub fn run_all<'q>(
     if replica {
         queue.clone().try_for_each(|(spec, _)| check_on_replica(node, spec))?;
     }
-    let clock = Clock { keeps_expired: replica, ..clock };
+    let clock = Clock { keeps_expired: replica || clock.keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
-    if let Some(slot) = slot.filter(|slot| !node.view.is_mine(*slot)) {
+    let served = slot.filter(|slot| node.view.is_mine(*slot));
+    if let (Some(slot), None) = (slot, served) {
         moving::may_run_all(node, effects, &mut locks, queue, slot, clock)?;
     }
-    each(&mut Transaction { node, locks: &mut locks, effects, slot, clock });
+    let mut transaction = Transaction { node, locks, effects, slot, clock, served, moving: None };
+    each(&mut transaction);
+    let Transaction { mut locks, effects, moving, .. } = transaction;
     effects.next_command();
     let finished = finish(node, &mut locks, effects, slot, None, clock);
+    if let (Some(slot), Some(_)) = (moving, effects.appended) {
+        moving::changed(node, slot);
+    }
     drop(locks);
     effects.removed.clear();
     finished
@@ -151,10 +159,14 @@ pub fn run_all<'q>(
 /// A running transaction, which holds its locks.
 pub struct Transaction<'t> {
     node: &'t Node,
-    locks: &'t mut (dyn Partitions + 't),
+    locks: PartitionLocks<'t>,
     effects: &'t mut PendingEffects,
     slot: Option<Slot>,
     clock: Clock,
+    /// A slot that this node served as a whole when its lock was taken. It cannot leave while that is held.
+    served: Option<Slot>,
+    /// A slot that a script has used while it moves.
+    moving: Option<Slot>,
 }
 
 impl Transaction<'_> {
@@ -171,8 +183,15 @@ impl Transaction<'_> {
     /// Removes a key if its deadline has passed, so that clients that watch it learn of the change.
     pub fn expire(&mut self, key: &[u8]) {
         self.effects.next_command();
-        KeyContext::new(self.locks, self.effects, self.slot, self.clock, (false, false), &self.node.pubsub)
-            .peek(key);
+        KeyContext::new(
+            &mut self.locks,
+            self.effects,
+            self.slot,
+            self.clock,
+            (false, false),
+            &self.node.pubsub,
+        )
+        .peek(key);
     }
 
     /// Runs one command of the transaction.
@@ -190,7 +209,7 @@ impl Transaction<'_> {
         let reads = !spec.has(flag::WRITE);
         let keeps_expired = self.clock.keeps_expired || reads && cannot_cache(self.node, spec);
         let context = KeyContext::new(
-            self.locks,
+            &mut self.locks,
             self.effects,
             self.slot,
             Clock { keeps_expired, ..self.clock },
@@ -198,7 +217,7 @@ impl Transaction<'_> {
             &self.node.pubsub,
         );
         let result = context.run(handler, args, reply);
-        note(self.node, self.locks, self.effects, (spec, args));
+        note(self.node, &mut self.locks, self.effects, (spec, args));
         result
     }
 }
@@ -234,6 +253,7 @@ fn lock<'k>(keyspace: &'k Keyspace, route: &Route) -> PartitionLocks<'k> {
     match route {
         Route::Slot(slot) => PartitionLocks::One(keyspace.lock(slot.partition())),
         Route::Several(partitions) => PartitionLocks::several(keyspace, partitions),
+        Route::Growing(partitions) => PartitionLocks::growing(keyspace, partitions),
         Route::All => PartitionLocks::all(keyspace),
         Route::OneByOne | Route::NoKeys => PartitionLocks::walking(keyspace),
     }

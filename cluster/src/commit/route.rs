@@ -15,6 +15,8 @@ pub enum Route {
     Slot(Slot),
     /// The locks of these partitions, each once, in ascending order. Only without cluster mode.
     Several(Vec<usize>),
+    /// The locks of these partitions, and of those that a script uses later.
+    Growing(Vec<usize>),
     /// All locks.
     All,
     /// All locks, one after another.

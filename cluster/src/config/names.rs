@@ -132,7 +132,7 @@ pub static ROWS: &[Row] = &[
     Row("bind", Words(16), "127.0.0.1 -::1", Start, Works),
     Row("bind-source-addr", Text, "", Live, Missing("the system chooses the address that connections to other nodes leave from")),
     Row("bio_cpulist", Text, "", Start, Tuning(NO_CPULIST)),
-    Row("busy-reply-threshold", Int(0, I32), "5000", Live, Tuning("there are no scripts that could keep the node busy")),
+    Row("busy-reply-threshold", Int(0, I32), "5000", Live, Works),
     Row("client-output-buffer-limit", OutputLimits, "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60", Live, Works),
     Row("client-query-buffer-limit", Memory(i64::MAX as u64), "1073741824", Live, Works),
     Row("cluster-allow-pubsubshard-when-down", Bool, "yes", Live, Works),

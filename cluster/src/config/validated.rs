@@ -233,6 +233,8 @@ pub struct Config {
     pub latency_threshold: Duration,
     /// True if the distribution of each command's durations is recorded.
     pub latency_tracking: bool,
+    /// Time after which other clients get BUSY while a script runs, milliseconds.
+    pub busy_reply_ms: u64,
     /// The percentiles of these durations that INFO shows.
     pub latency_percentiles: Vec<f64>,
     /// Keyspace events that are published (`notify-keyspace-events`).
@@ -418,6 +420,7 @@ impl Config {
                 milliseconds => Duration::from_millis(milliseconds),
             },
             latency_tracking: yes("latency-tracking"),
+            busy_reply_ms: number("busy-reply-threshold"),
             latency_percentiles: text("latency-tracking-info-percentiles")
                 .split(' ')
                 .flat_map(str::parse)

@@ -43,7 +43,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::quality::FixedState;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use shared::limits::PARTITIONS;
 use shared::slot::Slot;
 
@@ -87,6 +87,8 @@ pub struct Keyspace {
     /// The values that belong to no slot.
     pub globals: globals::Globals,
     cells: Box<[Cell]>,
+    /// Shared by those who lock several partitions in ascending order. A script takes it for itself.
+    order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
     /// The clients that cache keys.
@@ -105,6 +107,7 @@ impl Keyspace {
         Keyspace {
             globals: globals::Globals::default(),
             cells,
+            order: RwLock::new(()),
             hasher,
             large: AtomicBool::new(true),
             trackers: Trackers::default(),

@@ -9,6 +9,7 @@
 //! - [`clients`]: the registry of all clients. [`workers`]: the threads that serve them. [`busy_poll`]: their
 //!   busy polling.
 //! - [`invalidations`]: removals of keys by pattern. [`hot_keys`]: the most used keys.
+//! - [`scripts`]: kept Lua scripts, and slow ones.
 //! - [`stats`]: counters for INFO. [`traffic`]: those of connections. [`histogram`], [`latency`]: durations.
 //! - [`monitors`]: clients that see all requests. [`command_log`]: recent slow and large commands.
 //!   [`redaction`]: hides passwords from both.
@@ -27,6 +28,7 @@ pub mod monitors;
 pub mod redaction;
 pub mod replicas;
 pub mod role;
+pub mod scripts;
 pub mod sent;
 pub mod stats;
 pub mod traffic;
@@ -46,6 +48,7 @@ use self::latency::LatencyMonitor;
 use self::migrations::SlotMigrations;
 use self::monitors::Monitors;
 use self::role::Replication;
+use self::scripts::Scripts;
 use self::stats::{Proxy, Stats};
 use self::workers::Workers;
 use crate::acl::users::Users;
@@ -87,6 +90,8 @@ pub struct Node {
     pub invalidations: Invalidations,
     /// The most used keys (`HOTKEYS`).
     pub hot_keys: HotKeys,
+    /// Lua scripts.
+    pub scripts: Scripts,
     /// The owners of slots.
     pub view: Arc<ClusterView>,
     /// Connections to nodes that keys were sent to.
@@ -166,12 +171,19 @@ impl Node {
     #[inline]
     pub fn check_state(&self, spec: &CommandSpec, config: &Config) -> Result<(), CommandError> {
         self.replication.check_whole(spec)?;
-        if spec.has(flag::WRITE) {
-            self.replication.check_write()?;
-            self.replication.check_copies(config)?;
-            self.log.check()?;
-        }
-        Ok(())
+        if spec.has(flag::WRITE) { self.check_write(config) } else { Ok(()) }
+    }
+
+    /// Refuses a write that the present state of the node does not allow.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Node::check_state`] for a write.
+    #[inline]
+    pub fn check_write(&self, config: &Config) -> Result<(), CommandError> {
+        self.replication.check_write()?;
+        self.replication.check_copies(config)?;
+        self.log.check()
     }
 
     /// The primary that this node follows in its cluster, at the port for replication.

@@ -87,6 +87,13 @@ impl Workers {
         self.handles[worker % self.handles.len()].spawn(task);
     }
 
+    /// Waits until each worker has ended the batch that it runs now.
+    pub async fn settle(&self) {
+        for handle in &self.handles {
+            handle.spawn(async {}).await.unwrap_or_default();
+        }
+    }
+
     /// Runs a task on a thread of its own until the node stops, for work that must not wait for commands.
     ///
     /// # Errors

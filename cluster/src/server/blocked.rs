@@ -5,6 +5,7 @@ use std::pin::Pin;
 use shared::rt::time::Instant;
 use shared::slot::Slot;
 
+use super::scripting::slow::Slow;
 use super::session::Session;
 use crate::command::{CommandSpec, flag};
 use crate::commit::KeyWait;
@@ -28,16 +29,33 @@ pub enum BlockedOn {
     Dedicated(Box<DedicatedRequest>),
     /// The end of CLIENT PAUSE. Then the request runs.
     ClientPause(Instant),
+    /// The end of a slow script of another client, or this time. Then the request runs.
+    SlowScript(Instant),
+    /// A thread of its own. The request is a slow script, and runs again there.
+    OwnThread(Slow),
     /// The end of a slot's transfer, or this time. Then the request runs.
     SlotTransfer(Slot, Instant),
     /// The end of the connection, over which another node sends slots.
     SlotImport(Box<Offer>),
 }
 
+impl BlockedOn {
+    /// Returns true if the request stays in the input, to run after the event.
+    pub(super) fn runs_request_again(&self) -> bool {
+        matches!(
+            self,
+            Self::ClientPause(_) | Self::SlotTransfer(..) | Self::SlowScript(_) | Self::OwnThread(_)
+        )
+    }
+}
+
 /// The time until which CLIENT PAUSE holds back a command, if it does.
 pub(super) fn paused_until(paused: &Paused, spec: &CommandSpec, session: &Session) -> Option<Instant> {
-    let writes =
-        |spec: &CommandSpec| spec.has(flag::WRITE) || matches!(spec.name, "publish" | "spublish" | "pfcount");
+    let writes = |spec: &CommandSpec| {
+        spec.has(flag::WRITE)
+            || spec.has(flag::SCRIPT) && !spec.has(flag::READ)
+            || matches!(spec.name, "publish" | "spublish" | "pfcount" | "function")
+    };
     let queue = session.transaction.iter().flat_map(|transaction| &transaction.queue);
     let exec_writes = spec.name == "exec" && queue.into_iter().any(|(found, _)| writes(found.spec));
     // These commands always run, so that a pause can be ended.

@@ -1,7 +1,9 @@
 //! A connection: reads from the socket, runs every complete request, and answers all of them with one write.
 //! [`waits`]: waits between requests. [`unsent`]: holds back replies until their writes were sent to the
 //! replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
+//! [`own_thread`]: slow scripts.
 
+mod own_thread;
 mod socket;
 pub(super) mod unix;
 mod unsent;

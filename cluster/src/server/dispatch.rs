@@ -18,6 +18,7 @@ use super::command::{Found, Handler, SessionContext, table, transaction};
 use super::monitor::{self, Caller};
 use super::prefetch::Prefetch;
 use super::scratch::Scratch;
+use super::scripting::slow;
 use super::session::{Replies, Session};
 use super::timing::CommandTiming;
 use crate::command::pending_effects::PendingEffects;
@@ -76,7 +77,7 @@ pub(super) struct BatchOutcome {
 pub(super) struct RequestBatch<'b> {
     pub(super) node: &'b Arc<Node>,
     pub(super) config: Arc<Config>,
-    clock: Clock,
+    pub(super) clock: Clock,
     commands: u64,
     timing: CommandTiming,
     dependencies: ReplyDependencies,
@@ -87,6 +88,8 @@ pub(super) struct RequestBatch<'b> {
     prefetch: Prefetch,
     /// Requests that are forwarded to other nodes.
     pub(super) forwarded: Option<Box<Batch>>,
+    /// True if a slow script ran when the batch began. Most requests must wait then.
+    pub(super) is_held_back: bool,
     /// True if the running EXEC watches keys of this node.
     pub(super) watched: bool,
 }
@@ -107,6 +110,7 @@ impl<'b> RequestBatch<'b> {
             last: false,
             prefetch: Prefetch::default(),
             forwarded: None,
+            is_held_back: node.scripts.has_slow(),
             watched: false,
         }
     }
@@ -163,9 +167,7 @@ impl<'b> RequestBatch<'b> {
         match ran {
             Ran::Later => Next::Later,
             Ran::Done => Next::Ran { bytes },
-            Ran::Blocked(on @ (BlockedOn::ClientPause(_) | BlockedOn::SlotTransfer(..))) => {
-                Next::Blocked { bytes: 0, on }
-            }
+            Ran::Blocked(on) if on.runs_request_again() => Next::Blocked { bytes: 0, on },
             Ran::Blocked(on) => Next::Blocked { bytes, on },
             Ran::Close => Next::Close,
         }
@@ -184,7 +186,12 @@ impl<'b> RequestBatch<'b> {
         }
         let asked = session.flags.asking;
         let mut reply = Reply::new(output, session.protocol);
-        let result = match self.allowed(&args, session, effects) {
+        let allowed = match self.held_back(&args, session) {
+            Ok(Some(until)) => return Ran::Blocked(BlockedOn::SlowScript(until)),
+            Ok(None) => self.allowed(&args, session, effects),
+            Err(busy) => Err(busy),
+        };
+        let result = match allowed {
             Err(error @ CommandError::InTransfer(_)) => Err(error),
             Err(error) => match self.forward(&args, error, session, effects, &mut reply) {
                 Ok(ran) => Ok(ran),
@@ -237,7 +244,8 @@ impl<'b> RequestBatch<'b> {
             Ran::Done
         });
         // ASKING is valid for one command or one transaction.
-        if asked && session.transaction.is_none() && !args.is(0, "asking") {
+        let runs_again = || matches!(&ran, Ran::Blocked(on) if on.runs_request_again());
+        if asked && session.transaction.is_none() && !args.is(0, "asking") && !runs_again() {
             session.flags.asking = false;
         }
         if let Some(tracking) = &mut session.tracking {
@@ -312,7 +320,8 @@ impl<'b> RequestBatch<'b> {
                 {
                     return Ok(ran);
                 }
-                let touches = found.spec.name == "exec" || *route != Route::NoKeys;
+                let touches =
+                    found.spec.name == "exec" || found.spec.has(flag::SCRIPT) || *route != Route::NoKeys;
                 self.dependencies.keys |= touches && !self.node.replication.is_replica();
                 let mut context =
                     SessionContext::new(self.node, &self.config, session, clock, Some(&mut *effects));
@@ -382,6 +391,18 @@ impl<'b> RequestBatch<'b> {
         transaction.queue.push((found, request));
         reply.simple("QUEUED");
         Ok(Ran::Done)
+    }
+
+    /// The time until which a slow script holds back this request, if it does.
+    #[inline]
+    fn held_back(&self, args: &Args<'_>, session: &Session) -> Result<Option<Instant>, CommandError> {
+        // A client without a password gets NOAUTH at once.
+        match self.is_held_back.then(|| table::find(args.at(0))).flatten() {
+            Some(found) if session.authenticated => {
+                slow::holds_back(self.node, &self.config, (found.spec, args))
+            }
+            _ => Ok(None),
+        }
     }
 
     /// The time until which CLIENT PAUSE holds back this command, if it does.

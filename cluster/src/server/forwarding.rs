@@ -11,6 +11,7 @@ use super::access;
 use super::blocked::BlockedOn;
 use super::command::{Found, Handler, table};
 use super::dispatch::{Ran, RequestBatch};
+use super::scripting::eval;
 use super::session::{Replies, Session};
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, CommandError, CommandSpec, Reply, Request, flag};
@@ -38,7 +39,7 @@ impl RequestBatch<'_> {
     /// the client, or need a connection of its own.
     pub(super) fn must_wait(&self, args: &Args<'_>) -> bool {
         let (Some(forwarded), Some(found)) = (&self.forwarded, table::find(args.at(0))) else { return false };
-        let alone = found.spec.has(flag::BLOCKING) || matches!(found.handler, Handler::Session(_));
+        let alone = found.spec.has(flag::BLOCKING) || !is_on_keys(found);
         alone || forwarded.is_full()
     }
 
@@ -99,11 +100,11 @@ impl RequestBatch<'_> {
         }
         match found.handler {
             Handler::Session(_) if spec.name == "watch" && !crosses => self.watch(slot, args, session, reply),
-            Handler::Session(_) => Err(refusal),
-            Handler::Keys(_) if crosses => self.split(found, args, session, effects, reply),
-            Handler::Keys(_) => {
+            _ if !is_on_keys(found) => Err(refusal),
+            _ if crosses => self.split(found, args, session, effects, reply),
+            _ => {
                 self.note(found, session);
-                let (request, writes) = (raw(args), !spec.has(flag::READ));
+                let (request, writes) = (self.for_owner(spec, args), !spec.has(flag::READ));
                 if waits(spec, args) {
                     let kind = RequestKind::Blocking { slot, request, writes };
                     return Ok(self.dedicated(kind, session));
@@ -124,6 +125,12 @@ impl RequestBatch<'_> {
                 Ok(Ran::Done)
             }
         }
+    }
+
+    /// Encodes a request for the owner of its slot.
+    fn for_owner(&self, spec: &CommandSpec, args: &Args<'_>) -> Vec<u8> {
+        let with_source = eval::with_source(self.node, spec, args, self.clock.now_ms);
+        raw(&with_source.as_ref().map_or(*args, Request::args))
     }
 
     /// The requests that are forwarded with this batch.
@@ -363,8 +370,8 @@ impl RequestBatch<'_> {
         let requests = transaction.queue.len() + 2;
         let mut request = Vec::with_capacity(transaction.bytes);
         write::request(&mut request, &["MULTI"]);
-        for (_, queued) in &transaction.queue {
-            request.extend_from_slice(queued.args().raw());
+        for (found, queued) in &transaction.queue {
+            request.extend(self.for_owner(found.spec, &queued.args()));
         }
         write::request(&mut request, &["EXEC"]);
         match (slot, watch) {
@@ -403,8 +410,12 @@ fn mode(session: &Session) -> Mode {
 /// True if a command of a transaction has the same result on another node, and does not change the state of
 /// the connection there. Other clients use that connection too.
 fn may_be_forwarded(found: Found) -> bool {
-    matches!(found.handler, Handler::Keys(_))
-        || matches!(found.spec.name, "ping" | "echo" | "time" | "publish")
+    is_on_keys(found) || matches!(found.spec.name, "ping" | "echo" | "time" | "publish")
+}
+
+/// True if a command works on keys, and not on the connection or the node.
+fn is_on_keys(found: Found) -> bool {
+    matches!(found.handler, Handler::Keys(_)) || found.spec.has(flag::SCRIPT)
 }
 
 fn first_slot(spec: &CommandSpec, args: &Args<'_>) -> Option<Slot> {

@@ -81,6 +81,8 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
+        // A slow script must see no key vanish, and may hold locks.
+        node.scripts.idle().await;
         node.keyspace.update_size();
         let (config, mut busy) = (node.config(), Duration::ZERO);
         let sieve = config.maxmemory_policy.by == EvictBy::Sieve;
@@ -92,7 +94,10 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
             commit::redirect_blocked(&node, index);
             tracking::tidy(&node, index);
             // During a pause, the data does not change.
-            while node.clients.paused().is_none() && !node.keyspace.expires_lazily.load(Ordering::Relaxed) {
+            while node.clients.paused().is_none()
+                && !node.scripts.has_slow()
+                && !node.keyspace.expires_lazily.load(Ordering::Relaxed)
+            {
                 let began = Instant::now();
                 let more =
                     commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX);

@@ -10,6 +10,7 @@
 //! - `http`: the HTTP port. `invalidation`: removes keys by pattern. `local_client`: their way to the
 //!   commands.
 //! - [`session`]: the state of a connection. [`tracking`]: pushes for its cache. [`monitor`]: MONITOR.
+//! - [`scripting`]: Lua scripts and functions.
 //! - [`command`]: commands about connections and the node, and the table of all commands.
 
 pub mod access;
@@ -27,6 +28,7 @@ mod local_client;
 pub mod monitor;
 mod prefetch;
 mod scratch;
+pub mod scripting;
 pub mod session;
 mod timing;
 pub mod tracking;

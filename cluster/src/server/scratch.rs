@@ -23,7 +23,7 @@ pub(super) struct Scratch {
 }
 
 impl Scratch {
-    fn new() -> Scratch {
+    pub(super) fn new() -> Scratch {
         Scratch {
             input: vec![0; READ_BYTES].into(),
             output: Vec::with_capacity(READ_BYTES),

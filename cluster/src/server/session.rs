@@ -10,6 +10,7 @@ use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 
 use super::command::Found;
+use super::scripting::slow::Slow;
 use super::tracking::Tracking;
 use crate::acl::user::User;
 use crate::command::Request;
@@ -75,6 +76,8 @@ pub struct Session {
     pub forwarded_together_max: usize,
     /// Its database. [`Session::select`] changes it.
     pub database: Database,
+    /// Set while its request, a slow script, is started on a thread of its own.
+    pub slow_script: Option<Slow>,
     /// CLIENT NO-TOUCH: its reads do not count as use of a key.
     pub no_touch: bool,
     /// The options of REPLCONF.
@@ -175,6 +178,7 @@ impl Session {
             written: Written::default(),
             forwarded_together_max: PROXY_BATCH_REQUESTS_MAX,
             database: Database::FIRST,
+            slow_script: None,
             no_touch: false,
             snapshot: SnapshotOptions::default(),
             tracking: None,

@@ -40,6 +40,7 @@ use crate::node::latency::LatencyMonitor;
 use crate::node::migrations::SlotMigrations;
 use crate::node::monitors::Monitors;
 use crate::node::role::{Replication, Role};
+use crate::node::scripts::Scripts;
 use crate::node::stats::{Proxy, Stats};
 use crate::node::workers::Workers;
 use crate::peer::Targets;
@@ -184,6 +185,7 @@ impl RunningNode {
             monitors: Monitors::default(),
             hot_keys: HotKeys::default(),
             invalidations: Invalidations::default(),
+            scripts: Scripts::default(),
             view,
             targets: Targets::default(),
             slot_migrations: SlotMigrations::default(),

@@ -80,6 +80,7 @@ mod invalidation;
 mod ioredis;
 mod latency;
 mod local;
+mod lua;
 mod monitor;
 mod near_cache;
 mod notifications;

@@ -14,7 +14,8 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     (MARKDOWN, &[]),
     ("persistence", &["shared"]),
-    ("cluster", &["shared", "persistence"]),
+    (LUA, &["shared"]),
+    ("cluster", &["shared", "persistence", LUA]),
     (OIDC, &[]),
     (SEARCH, &[]),
     ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN, OIDC, SEARCH]),
@@ -27,6 +28,7 @@ const SHEET: &str = "rustidocs-sheet";
 const CALC: &str = "rustidocs-calc";
 const EDITOR: &str = "rustidocs-editor";
 const FILES: &str = "rustidocs-files";
+const LUA: &str = "rustidocs-lua";
 const MARKDOWN: &str = "rustidocs-markdown";
 const OIDC: &str = "rustidocs-oidc";
 const SEARCH: &str = "rustidocs-search";
@@ -40,7 +42,11 @@ const WINDOW_LIBRARIES: [&str; 6] = ["adw", "gdk", "gtk", "libadwaita", "relm4",
 /// Checks the manifest of every crate, and its dependencies.
 pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String> {
     for (name, allowed) in MAY_IMPORT {
-        let parent = if [OIDC, SEARCH].contains(name) { "doc-service/" } else { "shared/" };
+        let parent = match *name {
+            OIDC | SEARCH => "doc-service/",
+            LUA => "cluster/",
+            _ => "shared/",
+        };
         let path = root.join(name.replace("rustidocs-", parent)).join("Cargo.toml");
         let manifest = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         check_manifest(name, allowed, &manifest, faults);

@@ -5,12 +5,14 @@
 //! - [`table`]: every command by name. [`facts`]: further metadata for clients.
 //! - [`session_context`]: the connection and the node as a handler sees them. [`subcommand`]: commands with
 //!   subcommands.
+//! - [`inner`]: commands inside a transaction or a script.
 //! - One module for each group of commands, with its rows in `COMMANDS`. Commands on keys are in
 //!   [`crate::command`].
 
 pub mod cluster;
 pub mod connection;
 pub mod facts;
+pub mod inner;
 pub mod migrate;
 pub mod pubsub;
 pub mod server;

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::command::Clock;
 use crate::command::pending_effects::PendingEffects;
+use crate::command::{Clock, CommandError};
+use crate::commit::{self, eviction};
 use crate::config::Config;
+use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::server::blocked::BlockedOn;
 use crate::server::session::Session;
@@ -40,6 +42,30 @@ impl<'c> SessionContext<'c> {
     /// Returns true if the command runs inside EXEC. Then it must not wait, and partitions are locked.
     pub fn in_transaction(&self) -> bool {
         self.effects.is_none()
+    }
+
+    /// Evicts keys if memory is full. Returns false if it stays full. Inside EXEC this was done before.
+    pub fn make_room(&mut self) -> bool {
+        let effects = self.effects.as_deref_mut().filter(|_| self.config.maxmemory != 0);
+        effects.is_none_or(|effects| eviction::make_room(self.node, self.config, effects, self.clock.now_ms))
+    }
+
+    /// Changes a global, also inside EXEC.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`commit::change_global`].
+    pub fn change_global(
+        &mut self,
+        global: Global,
+        change: impl FnOnce(&[u8]) -> Result<Vec<u8>, CommandError>,
+    ) -> Result<(), CommandError> {
+        let mut own = PendingEffects::default();
+        commit::change_global(self.node, self.effects.as_deref_mut().unwrap_or(&mut own), global, change)?;
+        if let Some(appended) = own.appended {
+            self.session.wrote(appended.generation, self.node.replication.promotions());
+        }
+        Ok(())
     }
 
     /// Ends the connection after the reply.

@@ -14,6 +14,7 @@ static GROUPS: &[&[Command]] = &[
     super::pubsub::COMMANDS,
     super::cluster::COMMANDS,
     super::migrate::COMMANDS,
+    crate::server::scripting::COMMANDS,
     #[cfg(test)]
     crate::server::tests::COMMANDS,
 ];

@@ -2,22 +2,21 @@
 
 use std::sync::atomic::Ordering;
 
-use shared::rt::time::Instant;
 use shared::slot::Slot;
 
-use super::{Command, Found, Handler, SessionContext, SessionHandler};
+use super::{Command, Found, Handler, SessionContext, SessionHandler, inner};
 use crate::command::flag::{self, FAST, LOADING, NOT_QUEUED, STALE};
 use crate::command::spec::ALL_KEYS;
 use crate::command::{Args, CommandError, Group, KeySpec, Reply, Request};
+use crate::commit;
 use crate::commit::route::{self, Route};
-use crate::commit::{self, eviction};
 use crate::config::Config;
 use crate::keyspace::database::Database;
 use crate::server::access::{self, Context};
 use crate::server::blocked::BlockedOn;
-use crate::server::monitor::{self, Caller};
+use crate::server::monitor::Caller;
+use crate::server::scripting::eval::{self, Place};
 use crate::server::session::{Transaction, Watch};
-use crate::server::timing;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -119,7 +118,7 @@ fn run(
         return Err(CommandError::text("EXECABORT Transaction discarded because of previous errors."));
     }
     let route = route(context, transaction, watch)?;
-    check_state(context, transaction).map_err(aborted)?;
+    let has_room = check_state(context, transaction).map_err(aborted)?;
     if let Some((found, _)) = transaction.queue.iter().find(|(found, _)| found.spec.has(flag::LOCKS))
         && route != Route::NoKeys
     {
@@ -143,51 +142,27 @@ fn run(
             return;
         }
         reply.array(transaction.queue.len());
-        let mut since = Instant::now();
         for (found, request) in &transaction.queue {
-            let allowed =
-                access::check(context.node, context.session, *found, &request.args(), Context::Multi);
-            let is_shown_late = allowed.is_ok() && monitor::is_shown_late(*found);
-            if allowed.is_ok() && !is_shown_late {
-                monitor::feed(context.node, context.session, *found, &request.args(), Caller::Client);
-            }
-            let mut one = reply.nested(context.session.protocol);
-            let result = match found.handler {
-                _ if allowed.is_err() => allowed,
-                Handler::Keys(handler) => {
-                    let stored = context.session.database.stored_request(found.spec, &request.args());
-                    running.select(context.session.database);
-                    let args = stored.as_ref().unwrap_or(request).args();
-                    let result = running.run((found.spec, handler, args), &mut one);
-                    if let Some(tracking) = &context.session.tracking {
-                        tracking.within(running, found.spec, &request.args());
-                    }
-                    result
-                }
-                Handler::Session(handler) => {
-                    let mut inner = SessionContext::new(
-                        context.node,
-                        context.config,
-                        context.session,
-                        context.clock,
-                        None,
-                    );
-                    handler(&mut inner, request.args(), &mut one)
-                }
-            };
-            if let Err(error) = result {
-                one.cut();
+            let (found, args, mut one) = (*found, request.args(), reply.nested(context.session.protocol));
+            if let Err(error) = access::check(context.node, context.session, found, &args, Context::Multi) {
                 one.error(&error);
                 context.node.stats.failed(&error);
-                context.node.stats.command_failed(found.row(&request.args()));
+                context.node.stats.command_rejected(found.row(&args));
+                continue;
             }
-            if is_shown_late {
-                monitor::feed(context.node, context.session, *found, &request.args(), Caller::Client);
-            }
-            let now = Instant::now();
-            let (client, command) = (&context.session.client, (*found, &request.args()));
-            timing::count_inner(context.node, context.config, client, command, now - since, one.len());
-            since = now;
+            inner::counted(context, (found, args), Caller::Client, &mut one, |context, one| {
+                if found.spec.has(flag::SCRIPT) {
+                    eval::run(
+                        context,
+                        running,
+                        (found, args),
+                        Place { has_room, is_whole_request: false },
+                        one,
+                    )
+                } else {
+                    inner::run(context, running, (found, args), one)
+                }
+            });
         }
     })
     .map_err(|error| if error == CommandError::ReadOnly { aborted(error) } else { error })?;
@@ -217,18 +192,16 @@ fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> V
 }
 
 /// Returns an error if the state of the node now forbids a command of the transaction. It may have changed
-/// since the command was queued.
-fn check_state(context: &mut SessionContext<'_>, transaction: &Transaction) -> Result {
+/// since the command was queued. Otherwise returns false if its scripts will find no memory.
+fn check_state(context: &mut SessionContext<'_>, transaction: &Transaction) -> Result<bool> {
     let specs = || transaction.queue.iter().map(|(found, _)| found.spec);
     specs().try_for_each(|spec| context.node.check_state(spec, context.config))?;
-    if context.config.maxmemory != 0
-        && specs().any(|spec| spec.has(flag::DENY_OOM))
-        && let Some(effects) = &mut context.effects
-        && !eviction::make_room(context.node, context.config, effects, context.clock.now_ms)
-    {
+    let has_room =
+        specs().all(|spec| spec.flags & (flag::DENY_OOM | flag::SCRIPT) == 0) || context.make_room();
+    if !has_room && specs().any(|spec| spec.has(flag::DENY_OOM)) {
         return Err(CommandError::OutOfMemory);
     }
-    Ok(())
+    Ok(has_room)
 }
 
 /// Returns the error reply of EXEC if nothing of the transaction was run for this reason.
@@ -257,21 +230,22 @@ fn route(context: &SessionContext<'_>, transaction: &Transaction, watch: &Watch)
                 }
                 slots.push(slot);
             }
-            Route::Several(_) => {
+            Route::Several(_) | Route::Growing(_) => {
                 found.spec.keys.each(&args, &mut |index| slots.push(Slot::of_key(args.at(index))))
             }
         }
     }
     slots.sort_unstable_by_key(|slot| slot.number());
     slots.dedup();
+    let has_script = transaction.queue.iter().any(|(found, _)| found.spec.has(flag::SCRIPT));
     Ok(match slots[..] {
         _ if whole => Route::All,
-        [] => Route::NoKeys,
-        [slot] => Route::Slot(slot),
+        [] if !has_script => Route::NoKeys,
+        [slot] if !has_script || context.config.cluster_enabled => Route::Slot(slot),
         _ => {
             let mut partitions: Vec<_> = slots.iter().map(|slot| slot.partition()).collect();
             partitions.dedup();
-            Route::Several(partitions)
+            if has_script { Route::Growing(partitions) } else { Route::Several(partitions) }
         }
     })
 }

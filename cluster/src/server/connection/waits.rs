@@ -99,6 +99,14 @@ impl Connection {
                 };
                 self.until(async { time::timeout_at(until, settled).await.ok() }).await.map(drop)
             }
+            BlockedOn::OwnThread(slow) => {
+                let suspend = Box::pin(self.run_slow_script(slow)).await?;
+                Box::pin(self.wait(suspend)).await
+            }
+            BlockedOn::SlowScript(until) => {
+                let node = Arc::clone(&self.node);
+                self.until(async { time::timeout_at(until, node.scripts.idle()).await.ok() }).await.map(drop)
+            }
             BlockedOn::ClientPause(until) => {
                 let mut pauses = self.node.clients.pauses();
                 let over = async {

@@ -10,10 +10,12 @@ use super::replication;
 use crate::acl::log::Denied;
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::eviction;
+use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::node::clients::Client;
 use crate::node::stats::{CommandCalls, Counter};
 use crate::pubsub::Scope;
+use crate::rdb::libraries;
 use crate::server::command::SessionContext;
 use crate::server::command::connection::auth::REDIS_VERSION;
 use crate::system;
@@ -124,7 +126,8 @@ fn memory(node: &Node) -> Vec<(String, String)> {
     let clients: usize = node.clients.all().iter().map(|client| client.memory()).sum();
     let log = node.log.store().map_or(0, |store| store.status().pending_bytes as usize);
     // `maxmemory` counts the keys with their places in the tables, and no buffers.
-    let used = eviction::used(node) as usize + clients + log;
+    let (scripts, script_bytes) = node.scripts.size();
+    let used = eviction::used(node) as usize + clients + log + script_bytes;
     let peak = node.stats.sample_memory(used as u64) as usize;
     let percent = |part: usize, whole: usize| format!("{:.2}%", 100.0 * part as f64 / whole.max(1) as f64);
     let rss = system::resident_bytes();
@@ -151,11 +154,21 @@ fn memory(node: &Node) -> Vec<(String, String)> {
         "maxmemory_policy" => node.settings().get("maxmemory-policy").unwrap_or_default(),
         "mem_fragmentation_ratio" => format!("{ratio:.2}"),
         "mem_fragmentation_bytes" => beyond,
-        "mem_not_counted_for_evict" => clients + log,
+        "mem_not_counted_for_evict" => clients + log + script_bytes,
         "mem_clients_normal" => clients,
         "mem_aof_buffer" => log,
         "mem_allocator" => if cfg!(feature = "jemalloc") { "jemalloc-5.3.1" } else { "libc" },
     };
+    let functions = node.keyspace.globals.get(Global::Functions);
+    lines.extend(lines! {
+        "number_of_cached_scripts" => scripts,
+        "number_of_libraries" => libraries::split(&functions).count(),
+        "evicted_scripts" => node.scripts.evicted.load(Ordering::Relaxed),
+        "used_memory_scripts_eval" => script_bytes,
+        "used_memory_functions" => functions.len(),
+        "used_memory_scripts" => script_bytes + functions.len(),
+        "used_memory_scripts_human" => human(script_bytes + functions.len()),
+    });
     if let Some(total) = system::total_memory_bytes() {
         lines.extend(lines! { "total_system_memory" => total, "total_system_memory_human" => human(total) });
     }

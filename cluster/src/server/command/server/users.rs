@@ -5,9 +5,7 @@ use std::path::PathBuf;
 use crate::acl::lines::{self, UserTable};
 use crate::acl::user::{DEFAULT, User};
 use crate::acl::users::is_stored;
-use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, CommandError, Reply};
-use crate::commit;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
 use crate::server::access;
@@ -141,11 +139,7 @@ fn change(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> Result
     if node.clients.paused().is_some() {
         return Err(CommandError::text("TRYAGAIN Users cannot be changed while writes are paused"));
     }
-    let mut own = PendingEffects::default();
-    commit::change_global(node, context.effects.as_deref_mut().unwrap_or(&mut own), Global::Users, change)?;
-    if let Some(appended) = own.appended {
-        context.session.wrote(appended.generation, node.replication.promotions());
-    }
+    context.change_global(Global::Users, change)?;
     enforce(context);
     Ok(())
 }

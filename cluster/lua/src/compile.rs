@@ -1,0 +1,133 @@
+//! Compiles source text, within bounds. Compiled code of others is never loaded.
+
+use rilua::compiler::lexer::Lexer;
+use rilua::compiler::token::Token;
+use rilua::vm::closure::Closure;
+use rilua::vm::instructions::{Instruction, MAXARG_SBX, OpCode};
+use rilua::vm::proto::Proto;
+use rilua::{LuaApiMut, ProtoRef};
+
+use crate::values::{Result, State, Table, Val, fail};
+
+/// Longest source text, bytes.
+const SOURCE_BYTES_MAX: usize = 4 << 20;
+
+/// Deepest expression, counted in operators, calls and indexes. The compiler recurses once for each.
+const DEPTH_MAX: usize = 500;
+
+/// Most strings that one instruction joins. Memory is checked only between instructions.
+const JOINED_MAX: u32 = 4;
+
+/// Compiles a chunk into a function with these globals.
+pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: Table) -> Result<Val> {
+    if source.len() > SOURCE_BYTES_MAX {
+        return fail(format!("a script may have {SOURCE_BYTES_MAX} bytes at most"));
+    }
+    // With a space in front, rilua sees neither compiled code nor a first line to skip.
+    let source = [b" ", source].concat();
+    check_depth(&source, name)?;
+    let function = state.load_bytes(&source, name)?.gc_ref();
+    let Some(closure) = state.gc.closures.get_mut(function).and_then(Closure::as_lua_mut) else {
+        return fail("invalid function");
+    };
+    closure.env = globals;
+    split_joins(ProtoRef::make_mut(&mut closure.proto))?;
+    Ok(Val::Function(function))
+}
+
+/// The depth of the expressions in one pair of brackets, or in one block.
+#[derive(Default)]
+struct Level {
+    /// Operators, calls and indexes of the current expression.
+    chain: usize,
+    /// Depth of its deepest part.
+    inner: usize,
+    /// Depth of the deepest expression that has ended.
+    deepest: usize,
+}
+
+impl Level {
+    fn depth(&self) -> usize {
+        self.deepest.max(self.chain + self.inner)
+    }
+}
+
+/// Refuses a text whose syntax tree may be deeper than [`DEPTH_MAX`]. The parser bounds only the nesting.
+fn check_depth(source: &[u8], name: &str) -> Result<()> {
+    let (mut lexer, mut outer, mut level) = (Lexer::new(source, name), Vec::new(), Level::default());
+    let mut after_value = false;
+    // The parser reports what the lexer refuses.
+    while let Ok((token, _)) = lexer.next() {
+        use Token::{
+            Char, Do, Else, ElseIf, End, Eos, Function, If, Local, Name, Repeat, Return, Then, Until,
+        };
+        let ends_value =
+            matches!(token, Name(_) | Token::Number(_) | Token::Str(_) | Char(b')' | b']' | b'}') | End);
+        let begins_anew = matches!(token, Name(_)) && after_value
+            || matches!(
+                token,
+                Char(b',' | b';' | b'=') | Local | Return | Then | Else | ElseIf | Do | If | Repeat
+            );
+        if begins_anew {
+            level = Level { deepest: level.depth(), ..Level::default() };
+        }
+        match token {
+            Eos => break,
+            Char(b'(' | b'[' | b'{') | Function | Do | If | Repeat => {
+                level.chain += 1;
+                outer.push(std::mem::take(&mut level));
+            }
+            Char(b')' | b']' | b'}') | End | Until => {
+                let depth = level.depth();
+                level = outer.pop().unwrap_or_default();
+                level.inner = level.inner.max(depth);
+            }
+            Token::Str(_) => level.chain += usize::from(after_value),
+            Name(_) | Token::Number(_) | Token::Nil | Token::True | Token::False => {}
+            _ => level.chain += 1,
+        }
+        after_value = ends_value;
+        if level.depth() + outer.len() > DEPTH_MAX {
+            let name = name.get(1..).unwrap_or_default();
+            return fail(format!("{name}:{}: chunk has too many syntax levels", lexer.line()));
+        }
+    }
+    Ok(())
+}
+
+/// Replaces each `..` of more than [`JOINED_MAX`] values by a jump to several shorter ones.
+fn split_joins(proto: &mut Proto) -> Result<()> {
+    proto.protos.iter_mut().try_for_each(|inner| split_joins(ProtoRef::make_mut(inner)))?;
+    let mut is_data = false;
+    for at in 0..proto.code.len() {
+        // The word after a long table constructor's SETLIST is a number.
+        if std::mem::take(&mut is_data) {
+            continue;
+        }
+        let instruction = Instruction::from_raw(proto.code[at]);
+        let (target, first, mut last) = (instruction.a(), instruction.b(), instruction.c());
+        is_data = instruction.opcode() == OpCode::SetList && last == 0;
+        if instruction.opcode() != OpCode::Concat || last - first < JOINED_MAX {
+            continue;
+        }
+        proto.code[at] = jump(at, proto.code.len())?;
+        while last - first >= JOINED_MAX {
+            let from = last + 1 - JOINED_MAX;
+            proto.code.push(Instruction::abc(OpCode::Concat, from, from, last).raw());
+            last = from;
+        }
+        proto.code.push(Instruction::abc(OpCode::Concat, target, first, last).raw());
+        proto.code.push(jump(proto.code.len(), at + 1)?);
+        proto.line_info.resize(proto.code.len(), proto.line_info.get(at).copied().unwrap_or(0));
+    }
+    Ok(())
+}
+
+fn jump(from: usize, to: usize) -> Result<u32> {
+    match i32::try_from(to as i64 - from as i64 - 1) {
+        Ok(distance) if distance.abs() <= MAXARG_SBX => {
+            Ok(Instruction::a_sbx(OpCode::Jmp, 0, distance).raw())
+        }
+        _ => fail("control structure too long"),
+    }
+}

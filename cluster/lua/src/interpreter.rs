@@ -1,0 +1,234 @@
+//! An interpreter: compiles scripts and libraries, and runs them one at a time.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use rilua::vm::closure::Closure;
+use rilua::vm::state::{HookState, MASK_COUNT};
+use rilua::{LuaError, error::chunkid};
+use shared::resp::Protocol;
+
+use crate::compile::compile;
+use crate::library::{self, Globals};
+use crate::resp::{COUNTED, Writer};
+use crate::scope::{self, Command, Function, Host, Registered, Run, Scope};
+use crate::values::{self, State, Val, Values, number};
+use crate::{header, heap, sandbox};
+
+/// Capacity of a buffer from which it is not kept for the next script, bytes.
+const KEPT_BYTES_MAX: usize = 1 << 20;
+
+/// One call of a script or function.
+pub struct Call<'c, Words> {
+    /// The compiled code.
+    pub function: Function,
+    /// The SHA-1 of the script, or the name of the function, for messages.
+    pub name: &'c str,
+    /// The keys.
+    pub keys: Words,
+    /// The other arguments.
+    pub arguments: Words,
+    /// The protocol of the client.
+    pub protocol: Protocol,
+}
+
+/// The error with which a script ended.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The error reply, with its code first.
+    pub text: String,
+    /// True if it is the error of a command, which the host has seen already.
+    pub is_of_command: bool,
+}
+
+/// An interpreter. It belongs to one thread.
+pub struct Interpreter {
+    state: State,
+    globals: Globals,
+    run: Run,
+    is_broken: bool,
+}
+
+impl Interpreter {
+    /// Creates an interpreter. `seed` is for `math.random`.
+    ///
+    /// # Errors
+    ///
+    /// The libraries cannot be set up.
+    pub fn new(seed: u64) -> Result<Interpreter, String> {
+        let mut state = State::new();
+        (state.gc.gc_state.gc_threshold, state.gc.gc_state.alloc_limit) = (usize::MAX, heap::HEAP_BYTES_MAX);
+        state.rng_state = seed;
+        let globals = library::open(&mut state).map_err(|error| error.to_string())?;
+        state.hook = HookState {
+            hook_func: state.function(heap::tick, &[]),
+            hook_mask: MASK_COUNT,
+            ..HookState::new()
+        };
+        state.hook.base_hook_count = heap::TICK_INSTRUCTIONS_MAX;
+        let run = Run {
+            protocol: Protocol::Resp2,
+            command: Command::default(),
+            reply: Vec::new(),
+            registered: None,
+            collect_at: heap::GARBAGE_BYTES_MIN,
+            compiled: 0,
+            was_large: false,
+        };
+        Ok(Interpreter { state, globals, run, is_broken: false })
+    }
+
+    /// Returns true if the interpreter should be replaced: it has failed, or holds much unused memory.
+    pub fn is_spent(&self) -> bool {
+        self.is_broken || self.run.was_large
+    }
+
+    /// Returns the size of the heap with its garbage, bytes.
+    pub fn memory(&self) -> usize {
+        self.state.gc.total_alloc()
+    }
+
+    /// Compiles a script. It stays as long as the interpreter.
+    ///
+    /// # Errors
+    ///
+    /// The script has a syntax error, or is too long or too deep.
+    pub fn compile(&mut self, source: &[u8], host: &mut dyn Host) -> Result<Function, String> {
+        let compiled = self.protected(host, |state, globals| {
+            let value = compile(state, header::body(source), "@user_script", globals.proxy)?;
+            Function::keep(state, value, true)
+        });
+        compiled.map_err(|(error, _)| format!("Error compiling script (new function): {}", bare(&error)))
+    }
+
+    /// Runs the text of a library, and returns the functions that it registers.
+    ///
+    /// # Errors
+    ///
+    /// The text cannot be compiled, fails, or registers nothing.
+    pub fn load(&mut self, source: &[u8], host: &mut dyn Host) -> Result<Vec<Registered>, String> {
+        let mut is_compiled = false;
+        self.run.registered = Some(Vec::new());
+        let loaded = self.protected(host, |state, globals| {
+            let library = compile(state, header::body(source), "@user_function", globals.proxy)?;
+            is_compiled = true;
+            sandbox::redirect(state, globals.proxy, globals.loading)?;
+            let loaded = state.call(library, &[]);
+            sandbox::redirect(state, globals.proxy, globals.running).and(loaded)
+        });
+        match (loaded, self.run.registered.take().unwrap_or_default()) {
+            (Err((error, _)), _) if is_compiled => {
+                Err(format!("Error registering functions: {}", error.text))
+            }
+            (Err((error, _)), _) => Err(format!("Error compiling function: {}", bare(&error))),
+            (Ok(_), registered) if registered.is_empty() => Err("No functions registered".into()),
+            (Ok(_), registered) => Ok(registered),
+        }
+    }
+
+    /// Runs a script or function, and appends its reply to `out`.
+    ///
+    /// # Errors
+    ///
+    /// The script fails, is ended by the host, or returns an error. Then nothing is appended.
+    pub fn run<'w, Words: ExactSizeIterator<Item = &'w [u8]>>(
+        &mut self,
+        call: Call<'_, Words>,
+        host: &mut dyn Host,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Failure> {
+        let Call { function, name, keys, arguments, protocol } = call;
+        let start = out.len();
+        let result = self.protected(host, |state, globals| {
+            heap::reserve(state, 0)?;
+            let lists = [list(state, keys)?, list(state, arguments)?];
+            let (as_globals, as_arguments) =
+                if function.is_script { (lists, &[][..]) } else { ([Val::Nil; 2], &lists[..]) };
+            globals.set_arguments(state, as_globals)?;
+            let result = state.call(function.value, as_arguments)?;
+            if let Some(failure) = error_reply(state, result) {
+                return Ok(Err(failure));
+            }
+            let has_booleans = scope::with(|scope| scope.run.protocol) == Protocol::Resp3;
+            Writer { state, out, start, protocol, has_booleans }.value(result, 0).map(Ok)
+        });
+        result.unwrap_or_else(|(mut failure, place)| {
+            out.truncate(start);
+            failure.text.extend(place.map(|place| format!(" script: {name}, on {place}.")));
+            Err(failure)
+        })
+    }
+
+    /// Does work with Lua, and cleans up after an error. The error comes with its place in the script.
+    fn protected<T>(
+        &mut self,
+        host: &mut dyn Host,
+        work: impl FnOnce(&mut State, &Globals) -> values::Result<T>,
+    ) -> Result<T, (Failure, Option<String>)> {
+        let Interpreter { state, globals, run, is_broken } = self;
+        (run.protocol, run.compiled) = (Protocol::Resp2, 0);
+        state.hook.hook_count = state.hook.base_hook_count;
+        let bottom = state.top;
+        let result =
+            scope::enter(Scope { host, run }, || catch_unwind(AssertUnwindSafe(|| work(state, globals))));
+        if run.reply.capacity().max(run.command.request.capacity()) > KEPT_BYTES_MAX {
+            (run.reply, run.command) = Default::default();
+        }
+        let error = match result {
+            Ok(Ok(value)) => return Ok(value),
+            Ok(Err(error)) => error,
+            Err(_) => {
+                *is_broken = true;
+                return Err((failure("the Lua interpreter has failed"), None));
+            }
+        };
+        *is_broken |= matches!(error, LuaError::Memory);
+        let failure = match state.error_object.take() {
+            Some(value) => error_reply(state, value)
+                .unwrap_or_else(|| failure(&state.text(value).unwrap_or_else(|| "unknown error".into()))),
+            None => failure(&error.to_string()),
+        };
+        let place = place(state);
+        state.close_upvalues(bottom);
+        (state.ci, state.top, state.base, state.ci_overflow) = (0, bottom, state.call_stack[0].base, false);
+        state.hook.base_hook_count = heap::TICK_INSTRUCTIONS_MAX;
+        Err((failure, place))
+    }
+}
+
+fn list<'w>(state: &mut State, words: impl ExactSizeIterator<Item = &'w [u8]>) -> values::Result<Val> {
+    let table = state.table(words.len());
+    for (index, word) in words.enumerate() {
+        heap::fits(state, word.len())?;
+        let word = state.string(word);
+        state.set(table, number(index + 1), word)?;
+    }
+    Ok(Val::Table(table))
+}
+
+/// Returns the error that a table `{err = …}` stands for.
+fn error_reply(state: &mut State, value: Val) -> Option<Failure> {
+    let Val::Table(table) = value else { return None };
+    let text @ Val::Str(_) = state.field(table, "err") else { return None };
+    Some(Failure { text: state.text(text)?, is_of_command: state.field(table, COUNTED).is_truthy() })
+}
+
+fn failure(message: &str) -> Failure {
+    Failure { text: format!("ERR {message}"), is_of_command: false }
+}
+
+fn bare(failure: &Failure) -> &str {
+    failure.text.strip_prefix("ERR ").unwrap_or(&failure.text)
+}
+
+/// Returns the innermost line of Lua code on the call stack, such as `@user_script:3`.
+fn place(state: &State) -> Option<String> {
+    state.call_stack.get(1..=state.ci)?.iter().rev().find_map(|frame| {
+        let Val::Function(function) = state.stack_get(frame.func) else { return None };
+        let proto = &state.gc.closures.get(function).and_then(Closure::as_lua)?.proto;
+        Some(format!(
+            "@{}:{}",
+            chunkid(&proto.source),
+            proto.line_info.get(frame.saved_pc.saturating_sub(1))?
+        ))
+    })
+}

@@ -1,0 +1,239 @@
+//! `cjson`, with the default settings of Lua CJSON 2.1. Strings are bytes here, and need not be UTF-8.
+
+use crate::values::{Functions, Result, State, Table, Val, Values, fail, number};
+use crate::{heap, scope};
+
+pub(super) const FUNCTIONS: Functions = &[("encode", encode), ("decode", decode)];
+
+/// `cjson.null`.
+pub(super) const NULL: Val = Val::LightUserdata(0);
+
+/// Deepest nesting of arrays and objects.
+const DEPTH_MAX: usize = 1_000;
+
+fn encode(state: &mut State) -> Result<u32> {
+    if state.count() != 1 {
+        return Err(state.arg_error(1, "expected 1 argument"));
+    }
+    heap::reserve(state, 0)?;
+    let mut out = Vec::new();
+    write(state, state.argument(1), 0, &mut out)?;
+    state.give_string(out)
+}
+
+fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
+    match value {
+        Val::Nil | Val::LightUserdata(0) => out.extend_from_slice(b"null"),
+        Val::Num(number) if !number.is_finite() => {
+            return fail("Cannot serialise number: must not be NaN or Inf");
+        }
+        Val::Num(_) | Val::Bool(_) => out.extend_from_slice(value.to_string().as_bytes()),
+        Val::Str(_) => write_string(state.bytes(value), out),
+        Val::Table(table) => write_table(state, table, depth + 1, out)?,
+        _ => return fail(format!("Cannot serialise {}: type not supported", value.type_name())),
+    }
+    heap::fits(state, out.len())
+}
+
+fn write_table(state: &mut State, table: Table, depth: usize, out: &mut Vec<u8>) -> Result<()> {
+    if depth > DEPTH_MAX {
+        return fail(format!("Cannot serialise, excessive nesting ({depth})"));
+    }
+    scope::check(state)?;
+    let entries = state.entries(table)?;
+    let length = array_length(&entries).filter(|length| *length > 0);
+    if length.is_some_and(|length| length > 10 && length > 2 * entries.len()) {
+        return fail("Cannot serialise table: excessively sparse array");
+    }
+    if let Some(length) = length {
+        drop(entries);
+        for index in 1..=length {
+            out.push(if index == 1 { b'[' } else { b',' });
+            write(state, state.get(table, number(index)), depth, out)?;
+        }
+        out.push(b']');
+        return Ok(());
+    }
+    // A large table that contains itself is listed once for each level.
+    heap::fits(state, size_of_val(&entries[..]) * depth)?;
+    out.push(b'{');
+    for (index, (key, value)) in entries.into_iter().enumerate() {
+        out.extend((index > 0).then_some(b','));
+        match key {
+            Val::Str(_) => write_string(state.bytes(key), out),
+            Val::Num(_) => write_string(key.to_string().as_bytes(), out),
+            _ => {
+                return fail(format!(
+                    "Cannot serialise {}: table key must be a number or string",
+                    key.type_name()
+                ));
+            }
+        }
+        out.push(b':');
+        write(state, value, depth, out)?;
+    }
+    out.push(b'}');
+    Ok(())
+}
+
+/// Returns the largest key, if all keys are whole numbers from 1.
+pub(super) fn array_length(entries: &[(Val, Val)]) -> Option<usize> {
+    entries.iter().try_fold(0, |length, (key, _)| {
+        let index = key.as_number().filter(|index| *index >= 1.0 && index.fract() == 0.0)?;
+        Some(length.max(index as usize))
+    })
+}
+
+fn write_string(bytes: &[u8], out: &mut Vec<u8>) {
+    out.push(b'"');
+    for &byte in bytes {
+        match b"\"\\/\x08\x0c\n\r\t".iter().position(|special| *special == byte) {
+            Some(at) => out.extend([b'\\', b"\"\\/bfnrt"[at]]),
+            None if byte.is_ascii_control() => out.extend_from_slice(format!("\\u{byte:04x}").as_bytes()),
+            None => out.push(byte),
+        }
+    }
+    out.push(b'"');
+}
+
+fn decode(state: &mut State) -> Result<u32> {
+    if state.count() != 1 {
+        return Err(state.arg_error(1, "expected 1 argument"));
+    }
+    let text = state.check_string(1)?;
+    heap::reserve(state, text.len())?;
+    let mut reader = Reader { text: &text, at: 0 };
+    let value = reader.value(state, 1)?;
+    if reader.peek().is_some() { reader.expected("the end") } else { state.give(value) }
+}
+
+struct Reader<'r> {
+    text: &'r [u8],
+    at: usize,
+}
+
+impl Reader<'_> {
+    /// Returns the next byte that is no space.
+    fn peek(&mut self) -> Option<u8> {
+        self.at += self.text[self.at..].iter().take_while(|byte| b" \t\r\n".contains(byte)).count();
+        self.text.get(self.at).copied()
+    }
+
+    fn skip(&mut self, byte: u8) -> bool {
+        let is_next = self.peek() == Some(byte);
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    fn expected<T>(&mut self, what: &str) -> Result<T> {
+        let found = match self.peek() {
+            None => "T_END",
+            Some(b'{') => "T_OBJ_BEGIN",
+            Some(b'}') => "T_OBJ_END",
+            Some(b'[') => "T_ARR_BEGIN",
+            Some(b']') => "T_ARR_END",
+            Some(b',') => "T_COMMA",
+            Some(b':') => "T_COLON",
+            Some(b'"') => "T_STRING",
+            Some(b'0'..=b'9') => "T_NUMBER",
+            Some(_) => "invalid token",
+        };
+        self.refuse(what, found)
+    }
+
+    fn refuse<T>(&self, what: &str, found: &str) -> Result<T> {
+        fail(format!("Expected {what} but found {found} at character {}", self.at + 1))
+    }
+
+    fn value(&mut self, state: &mut State, depth: usize) -> Result<Val> {
+        match self.peek() {
+            Some(b'"') => self.string().map(|string| state.string(string)),
+            Some(open @ (b'[' | b'{')) => self.table(state, open == b'{', depth),
+            _ => self.word(),
+        }
+    }
+
+    fn table(&mut self, state: &mut State, is_object: bool, depth: usize) -> Result<Val> {
+        self.at += 1;
+        if depth > DEPTH_MAX {
+            return fail(format!("Found too many nested data structures ({depth}) at character {}", self.at));
+        }
+        let (table, close) = (state.table(0), if is_object { b'}' } else { b']' });
+        let mut count = 0;
+        while !self.skip(close) {
+            if count > 0 && !self.skip(b',') {
+                return self.expected(if is_object { "comma or object end" } else { "comma or array end" });
+            }
+            count += 1;
+            let key = if is_object { state.string(self.key()?) } else { number(count) };
+            let value = self.value(state, depth + 1)?;
+            state.set(table, key, value)?;
+        }
+        Ok(Val::Table(table))
+    }
+
+    fn key(&mut self) -> Result<Vec<u8>> {
+        if self.peek() != Some(b'"') {
+            return self.expected("object key string");
+        }
+        let key = self.string()?;
+        if self.skip(b':') { Ok(key) } else { self.expected("colon") }
+    }
+
+    /// Reads a number or a fixed word. Like CJSON, it takes `nan`, `inf` and hexadecimal numbers too.
+    fn word(&mut self) -> Result<Val> {
+        let rest = &self.text[self.at..];
+        let length =
+            rest.iter().take_while(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(byte)).count();
+        let value = match std::str::from_utf8(&rest[..length]).unwrap_or_default() {
+            "true" => Some(Val::Bool(true)),
+            "false" => Some(Val::Bool(false)),
+            "null" => Some(NULL),
+            word if word.starts_with("0x") => {
+                u64::from_str_radix(&word[2..], 16).ok().map(|n| Val::Num(n as f64))
+            }
+            word => word.parse().ok().filter(|_| !word.starts_with('.')).map(Val::Num),
+        };
+        let Some(value) = value else { return self.expected("value") };
+        self.at += length;
+        Ok(value)
+    }
+
+    fn string(&mut self) -> Result<Vec<u8>> {
+        let mut string = Vec::new();
+        self.at += 1;
+        loop {
+            match self.text[self.at..] {
+                [] | [0, ..] => return self.refuse("value", "unexpected end of string"),
+                [b'"', ..] => {
+                    self.at += 1;
+                    return Ok(string);
+                }
+                [b'\\', b'u', ..] => {
+                    let units = [self.at, self.at + 6].into_iter().map_while(|at| self.unit(at));
+                    let Some(Ok(character)) = char::decode_utf16(units).next() else {
+                        return self.refuse("value", "invalid unicode escape code");
+                    };
+                    string.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
+                    self.at += 6 * character.len_utf16();
+                }
+                [b'\\', ref rest @ ..] => {
+                    let known = b"\"\\/bfnrt".iter().position(|letter| rest.first() == Some(letter));
+                    let Some(known) = known else { return self.refuse("value", "invalid escape code") };
+                    string.push(b"\"\\/\x08\x0c\n\r\t"[known]);
+                    self.at += 2;
+                }
+                [byte, ..] => {
+                    string.push(byte);
+                    self.at += 1;
+                }
+            }
+        }
+    }
+
+    /// Returns the UTF-16 unit of an escape `\uXXXX`.
+    fn unit(&self, at: usize) -> Option<u16> {
+        let digits = self.text.get(at..at + 6)?.strip_prefix(b"\\u")?;
+        digits.iter().try_fold(0, |unit, digit| Some(unit << 4 | char::from(*digit).to_digit(16)? as u16))
+    }
+}

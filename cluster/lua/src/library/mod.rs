@@ -1,0 +1,110 @@
+//! The globals of scripts. Only what is named here can be reached.
+//!
+//! - [`redis`]: the API of the server.
+//! - [`standard`]: Lua's own functions, with bounds where rilua has none. [`patterns`]: `string.find` and its
+//!   relatives.
+//! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
+
+mod bit;
+mod json;
+mod msgpack;
+mod packing;
+mod patterns;
+pub(crate) mod redis;
+mod standard;
+
+use rilua::StdLib;
+
+use crate::sandbox;
+use crate::values::{Functions, Result, State, Table, Val, Values, add};
+
+/// The globals of rilua that scripts get as they are.
+const TAKEN: &str = "_VERSION assert error gcinfo getmetatable ipairs rawequal select tonumber tostring type";
+
+/// The tables of globals.
+pub(crate) struct Globals {
+    /// The read-only table that scripts have as `_G`.
+    pub(crate) proxy: Table,
+    /// The globals behind it while a script or function runs.
+    pub(crate) running: Table,
+    /// The globals behind it while a library is loaded.
+    pub(crate) loading: Table,
+    /// The strings `KEYS` and `ARGV`.
+    argument_names: [Val; 2],
+}
+
+impl Globals {
+    /// Sets `KEYS` and `ARGV`.
+    pub(crate) fn set_arguments(&self, state: &mut State, values: [Val; 2]) -> Result<()> {
+        self.argument_names
+            .into_iter()
+            .zip(values)
+            .try_for_each(|(name, value)| state.set(self.running, name, value))
+    }
+}
+
+/// Creates the globals.
+pub(crate) fn open(state: &mut State) -> Result<Globals> {
+    let libraries =
+        StdLib::BASE | StdLib::STRING | StdLib::TABLE | StdLib::MATH | StdLib::COROUTINE | StdLib::OS;
+    rilua::stdlib::open_libs_selective(state, libraries)?;
+    let (original, running) = (state.global, state.table(0));
+    for name in TAKEN.split(' ') {
+        let value = state.field(original, name);
+        state.set_field(running, name, value)?;
+    }
+    add(state, running, standard::BASE)?;
+    let next = state.field(running, "next");
+    let pairs = state.function(standard::pairs, &[next]);
+    state.set_field(running, "pairs", pairs)?;
+    let libraries: [(&str, Functions); 10] = [
+        ("string", standard::STRING),
+        ("string", patterns::FUNCTIONS),
+        ("table", standard::TABLE),
+        ("math", &[]),
+        ("coroutine", standard::COROUTINE),
+        ("cjson", json::FUNCTIONS),
+        ("cmsgpack", msgpack::FUNCTIONS),
+        ("bit", bit::FUNCTIONS),
+        ("struct", packing::FUNCTIONS),
+        ("os", &[("clock", rilua::stdlib::os::os_clock)]),
+    ];
+    for (name, functions) in libraries {
+        let table = match state.field(original, name) {
+            Val::Table(table) if name != "os" => table,
+            _ => state.table(0),
+        };
+        add(state, table, functions)?;
+        state.set_field(table, "dump", Val::Nil)?;
+        if name == "cjson" {
+            state.set_field(table, "null", json::NULL)?;
+        }
+        publish(state, running, &[name], table)?;
+    }
+    // A script must not reach the real table `string` through the metatable of strings.
+    if let Some(strings) = state.gc.type_metatables.into_iter().flatten().next() {
+        let shown = sandbox::read_only(state, strings)?;
+        let string = state.field(running, "string");
+        state.set_field(strings, "__index", string)?;
+        state.set_field(strings, "__metatable", Val::Table(shown))?;
+    }
+    let (loading, proxy) = (state.table(0), sandbox::read_only(state, running)?);
+    for (globals, is_loading) in [(running, false), (loading, true)] {
+        let api = redis::api(state, is_loading)?;
+        publish(state, globals, &["redis", "server"], api)?;
+        sandbox::strict(state, globals)?;
+    }
+    state.set_field(running, "_G", Val::Table(proxy))?;
+    let argument_names = [state.string("KEYS"), state.string("ARGV")];
+    for kept in [proxy, running, loading].map(Val::Table).into_iter().chain(argument_names) {
+        state.set(state.registry, kept, Val::Bool(true))?;
+    }
+    state.global = proxy;
+    Ok(Globals { proxy, running, loading, argument_names })
+}
+
+/// Makes a table a read-only global.
+fn publish(state: &mut State, globals: Table, names: &[&str], table: Table) -> Result<()> {
+    let proxy = Val::Table(sandbox::read_only(state, table)?);
+    names.iter().try_for_each(|name| state.set_field(globals, name, proxy))
+}

@@ -1,0 +1,158 @@
+//! Tests of the bounds and of the sandbox. The node's tests compare results with those of Redis.
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
+
+use shared::resp::{Protocol, write};
+
+use crate::{Call, Command, Host, Interpreter};
+
+#[path = "../../fuzz/script_body.rs"]
+mod fuzzed;
+
+/// Answers each command with its last word, and ends a script after some checks.
+struct Echo {
+    checks_left: usize,
+}
+
+impl Host for Echo {
+    fn call(&mut self, command: &Command, _: Protocol, reply: &mut Vec<u8>) {
+        write::bulk(reply, &command.request[command.words.last().unwrap().clone()]);
+    }
+
+    fn is_allowed(&mut self, _: &Command) -> Option<bool> {
+        None
+    }
+
+    fn check(&mut self) -> Result<(), String> {
+        self.checks_left = self.checks_left.saturating_sub(1);
+        if self.checks_left == 0 { Err("ERR time is up".into()) } else { Ok(()) }
+    }
+}
+
+fn run_within(interpreter: &mut Interpreter, source: &str, checks_left: usize) -> String {
+    let (mut host, mut out) = (Echo { checks_left }, Vec::new());
+    let function = match interpreter.compile(source.as_bytes(), &mut host) {
+        Ok(function) => function,
+        Err(error) => return error,
+    };
+    let none = || std::iter::empty::<&[u8]>();
+    let call = Call { function, name: "s", keys: none(), arguments: none(), protocol: Protocol::Resp2 };
+    let result = interpreter.run(call, &mut host, &mut out);
+    result.map_or_else(|failure| failure.text, |()| String::from_utf8_lossy(&out).replace("\r\n", " "))
+}
+
+fn run(source: &str) -> String {
+    run_within(&mut Interpreter::new(1).unwrap(), source, usize::MAX)
+}
+
+#[test]
+fn a_script_ends_when_the_host_says_so_whatever_it_is_doing() {
+    let mut interpreter = Interpreter::new(1).unwrap();
+    for source in [
+        "while true do end",
+        "while true do pcall(function() while true do end end) end",
+        "while true do xpcall(function() while true do end end, function() while true do end end) end",
+        "while true do coroutine.resume(coroutine.create(function() while true do end end)) end",
+        "coroutine.wrap(function() while true do end end)()",
+        "table.sort({3, 2, 1}, function() while true do end end)",
+        "return string.find(string.rep('a', 2000), 'a*b')",
+    ] {
+        assert!(run_within(&mut interpreter, source, 50).contains("time is up"), "{source}");
+        assert_eq!(run_within(&mut interpreter, "return 1 + 1", 50), ":2 ");
+    }
+}
+
+#[test]
+fn memory_is_bounded_and_garbage_does_not_count() {
+    let megabytes = |count| format!("local s = string.rep('x', {count} * 2^20) ");
+    for source in [
+        "return #string.rep('x', 300 * 2^20)".to_owned(),
+        megabytes(20) + "local t = {} for i = 1, 20 do t[i] = s .. i end",
+        megabytes(20) + "local t = {} for i = 1, 20 do t[i] = s end return #table.concat(t)",
+        megabytes(20) + "return #(s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s .. s)",
+        megabytes(20) + "return #string.gsub(string.rep('a', 20), 'a', {a = s})",
+    ] {
+        assert!(run(&source).contains("not enough memory"), "{source}");
+    }
+    assert_eq!(
+        run(&(megabytes(4) + "local n = 0 for i = 1, 100 do n = n + #(s .. i) end return n > 0")),
+        ":1 "
+    );
+}
+
+#[test]
+fn values_survive_many_collections() {
+    let source = "local t = {} for i = 1, 30000 do table.insert(t, {redis.call('echo', 'n' .. i)}) end
+        for i = 1, 30000 do if t[i][1] ~= 'n' .. i then return i end end return 0";
+    assert_eq!(run(source), ":0 ");
+}
+
+#[test]
+fn depth_is_bounded_within_the_stack_of_a_worker() {
+    for (source, expected) in [
+        (format!("return 1{}", " + x".repeat(600)), "too many syntax levels"),
+        (format!("local x = 1 return 1{}", " + x".repeat(490)), ":491"),
+        ("local x = 0 ".to_owned() + &"x = x + math.abs(1) math.abs(x) ".repeat(600) + "return x", ":600"),
+        ("local function f() return 1 + f() end return f()".into(), "stack overflow"),
+        ("local function f() return coroutine.wrap(f)() end return f()".into(), "stack overflow"),
+        ("local t = {} t[1] = t return t".into(), "reached lua stack limit"),
+        (
+            "local t = {} t[1] = t
+             local function f(n) if n == 0 then return cjson.encode(t) end return (('a'):gsub('a', function() return f(n - 1) end)) end
+             return f(190)"
+                .into(),
+            "excessive nesting",
+        ),
+        ("return cjson.decode(string.rep('[', 1001))".into(), "too many nested"),
+    ] {
+        let result = run(&source);
+        assert!(result.contains(expected), "{expected}: {result}");
+    }
+}
+
+#[test]
+fn no_script_changes_what_the_next_one_sees() {
+    let mut interpreter = Interpreter::new(1).unwrap();
+    for source in [
+        "x = 1",
+        "redis = nil",
+        "redis.call = 1",
+        "string.len = 1",
+        "rawset(_G, 'x', 1)",
+        "setmetatable(_G, nil)",
+        "table.insert(cjson, 1)",
+        "getmetatable(_G).__index = {}",
+        "getmetatable('').__index = {}",
+        "getmetatable('').__index.len = 1",
+        "for _, library in pairs(_G) do if library == math then library.pi = 3 end end",
+        "loadstring('x = 1')()",
+    ] {
+        let result = run_within(&mut interpreter, source, usize::MAX);
+        assert!(result.contains("Attempt to modify a readonly table"), "{source}: {result}");
+    }
+}
+
+#[test]
+fn only_the_named_globals_exist() {
+    let names = "local function names(t) local all = {} for name in pairs(t) do all[#all + 1] = name end
+        table.sort(all) return table.concat(all, ' ') end return names(_G) .. ' | ' .. names(os) .. ' ' .. type(string.dump)";
+    let expected = "ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable \
+        ipairs load loadstring math next os pairs pcall rawequal rawget rawset redis select server setmetatable string \
+        struct table tonumber tostring type unpack xpcall | clock nil ";
+    assert_eq!(run(names).split_once(' ').unwrap().1, expected);
+}
+
+#[test]
+fn any_arguments_give_a_reply_or_an_error() {
+    let seed = shared::rt::rng::random_u64();
+    println!("seed {seed}");
+    let mut rng = shared::rt::rng::Rng::from_seed(seed);
+    let signs = b"\n\n{}[]\":,%-+*.()^$019abcdisfu\\<> \x91\xa1\xc0\xff";
+    let mut input = |script| {
+        let length = rng.below(10);
+        std::iter::once(script)
+            .chain((0..length).map(|_| signs[rng.below(signs.len() as u64) as usize]))
+            .collect()
+    };
+    let inputs: Vec<Vec<u8>> = (0..=u8::MAX).chain(0..=u8::MAX).map(&mut input).collect();
+    assert!(inputs.iter().filter(|bytes| fuzzed::arguments(bytes)).count() > 20);
+}

@@ -1,0 +1,219 @@
+//! EVAL, EVALSHA, FCALL, and their forms that only read.
+
+use std::sync::Arc;
+
+use rustidocs_lua::header::{self, Flags};
+use rustidocs_lua::{Call, Function, Interpreter, sha1_hex};
+use shared::slot::Slot;
+
+use super::host::Host;
+use super::interpreters::{error, with_libraries, with_script};
+use super::slow::Timer;
+use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag};
+use crate::commit::route::Route;
+use crate::commit::{self, Transaction};
+use crate::node::Node;
+use crate::node::scripts::Script;
+use crate::server::blocked::BlockedOn;
+use crate::server::command::{Found, SessionContext, table};
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+/// The reply to a SHA-1 that the node does not know.
+pub(super) const NO_SCRIPT: CommandError =
+    CommandError::text("NOSCRIPT No matching script. Please use EVAL.");
+
+/// Runs a script or function as a transaction of its own.
+pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let found = table::find(args.at(0)).ok_or(CommandError::Syntax)?;
+    let (node, config, spec) = (context.node, context.config, found.spec);
+    let has_room = spec.has(flag::READ) || context.make_room();
+    let effects = context.effects.take().ok_or(CommandError::text("ERR A script cannot run here"))?;
+    let is_alone = context.session.slow_script.is_some();
+    let route = match declared_slot(context, spec, &args) {
+        Some(slot) if !is_alone => Route::Slot(slot),
+        _ => Route::Growing(Vec::new()),
+    };
+    // Only a slot that moves needs the stored keys before the script runs.
+    let stored =
+        config.cluster_enabled.then(|| context.session.database.stored_request(spec, &args)).flatten();
+    let declared = std::iter::once((spec, stored.as_ref().map_or(args, Request::args)));
+    // The removal of a key is an effect, for which a script would have to keep its locks.
+    let keeps_expired = is_alone || spec.has(flag::READ) && node.clients.paused().is_some();
+    let mut result = Ok(());
+    commit::run_all(node, effects, declared, &route, Clock { keeps_expired, ..context.clock }, |running| {
+        result = run(context, running, (found, args), Place { has_room, is_whole_request: true }, reply);
+    })?;
+    result
+}
+
+/// The circumstances in which a script runs.
+#[derive(Clone, Copy)]
+pub struct Place {
+    /// False if the node is out of memory.
+    pub has_room: bool,
+    /// False inside EXEC.
+    pub is_whole_request: bool,
+}
+
+/// Runs a script or function in a transaction. Its own errors are replies, because they must not be taken for
+/// a refusal after which the request may run again.
+///
+/// # Errors
+///
+/// It has not begun: it is unknown or malformed, or the node does not allow what its flags declare.
+pub fn run(
+    context: &mut SessionContext<'_>,
+    running: &mut Transaction<'_>,
+    (found, args): (Found, Args<'_>),
+    place: Place,
+    reply: &mut Reply<'_>,
+) -> Result {
+    let (node, now_ms) = (context.node, context.clock.now_ms);
+    let mut start = |interpreter: &mut Interpreter, code: Code<'_>| {
+        call(context, running, (found, args), (interpreter, code), place, reply)
+    };
+    if found.spec.name.starts_with("fcall") {
+        return with_libraries(node, |libraries| {
+            let unknown =
+                || libraries.failure.clone().unwrap_or(CommandError::text("ERR Function not found"));
+            let found = libraries.find(args.at(1)).ok_or_else(unknown)?;
+            let (function, flags, name) = (found.function, Some(found.flags), found.name.clone());
+            let keys = key_count(&args, CommandError::text("ERR Bad number of keys provided"))?;
+            start(&mut libraries.interpreter, Code { function, name: &name, flags, keys })
+        });
+    }
+    let keys = key_count(&args, CommandError::NotAnInteger)?;
+    let script = if found.spec.name.starts_with("evalsha") {
+        node.scripts.get(args.at(1), now_ms).ok_or(NO_SCRIPT)?
+    } else {
+        load(node, args.at(1), false, now_ms)?
+    };
+    with_script(&script, |interpreter, function| {
+        start(interpreter, Code { function, name: &script.sha, flags: script.flags, keys })
+    })
+}
+
+/// Returns the script with this text. The node keeps it: with `stays` until SCRIPT FLUSH.
+///
+/// # Errors
+///
+/// It cannot be compiled, or there is no room for it.
+pub(super) fn load(node: &Node, source: &[u8], stays: bool, now_ms: u64) -> Result<Arc<Script>> {
+    let sha = sha1_hex(source);
+    // Two texts can have one SHA-1. Somebody who made such a pair must not run one in place of the other.
+    let script = match node.scripts.get(&sha, now_ms) {
+        Some(script) if *script.source != *source => {
+            return Err(error("Another script has the same SHA-1".into()));
+        }
+        Some(script) if !stays => return Ok(script),
+        Some(script) => script,
+        None => Arc::new(Script::new(
+            sha.escape_ascii().to_string(),
+            source,
+            header::of_script(source).map_err(error)?,
+            now_ms,
+        )),
+    };
+    with_script(&script, |_, _| node.scripts.keep(&script, stays))?;
+    Ok(script)
+}
+
+/// Returns an EVALSHA as an EVAL, if this node knows the script. The node to which it is forwarded may not.
+pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> Option<Request> {
+    let name: &[u8] = match spec.name {
+        "evalsha" => b"EVAL",
+        "evalsha_ro" => b"EVAL_RO",
+        _ => return None,
+    };
+    let script = node.scripts.get(args.at(1), now_ms)?;
+    let words: Vec<_> = [name, &script.source].into_iter().chain(args.from(2)).collect();
+    Some(Request::of(words.into_iter()))
+}
+
+/// A compiled script or function, with the number of keys of its request.
+struct Code<'c> {
+    function: Function,
+    name: &'c str,
+    flags: Option<Flags>,
+    keys: usize,
+}
+
+fn key_count(args: &Args<'_>, malformed: CommandError) -> Result<usize> {
+    match usize::try_from(args.int(2).map_err(|_| malformed)?) {
+        Ok(keys) if keys <= args.len() - 3 => Ok(keys),
+        Ok(_) => Err(CommandError::text("ERR Number of keys can't be greater than number of args")),
+        Err(_) => Err(CommandError::text("ERR Number of keys can't be negative")),
+    }
+}
+
+/// Returns the slot of the declared keys, in a cluster. The request was routed, so they have only one.
+fn declared_slot(context: &SessionContext<'_>, spec: &CommandSpec, args: &Args<'_>) -> Option<Slot> {
+    let has_keys = context.config.cluster_enabled && spec.keys.has_all(args);
+    has_keys.then(|| Slot::of_key(args.at(3)))
+}
+
+/// Refuses code whose flags ask for more than the node allows now.
+fn check_flags(context: &SessionContext<'_>, spec: &CommandSpec, flags: Flags, has_room: bool) -> Result {
+    let SessionContext { node, config, .. } = context;
+    if flags.has(Flags::NO_CLUSTER) && config.cluster_enabled {
+        return Err(CommandError::text("ERR Can not run script on cluster, 'no-cluster' flag is set."));
+    }
+    if flags.has(Flags::NO_WRITES) {
+        return Ok(());
+    }
+    if spec.has(flag::READ) {
+        return Err(CommandError::text("ERR Can not execute a script with write flag using *_ro command."));
+    }
+    node.check_write(config)?;
+    if !has_room && !flags.has(Flags::ALLOW_OOM) {
+        return Err(CommandError::OutOfMemory);
+    }
+    Ok(())
+}
+
+fn call(
+    context: &mut SessionContext<'_>,
+    running: &mut Transaction<'_>,
+    (found, args): (Found, Args<'_>),
+    (interpreter, code): (&mut Interpreter, Code<'_>),
+    place: Place,
+    reply: &mut Reply<'_>,
+) -> Result {
+    let (Code { function, name, flags, keys }, spec) = (code, found.spec);
+    flags.map_or(Ok(()), |flags| check_flags(context, spec, flags, place.has_room))?;
+    let has = |flag| flags.is_some_and(|flags| flags.has(flag));
+    let (slow, database) = (context.session.slow_script.take(), context.session.database);
+    context.clock.database = database;
+    let mut host = Host {
+        slot: declared_slot(context, spec, &args)
+            .or(running.only_slot().filter(|_| context.config.cluster_enabled)),
+        is_alone: slow.is_some(),
+        timer: Timer::new(name, spec.name.starts_with("fcall").then_some(args), slow, place.is_whole_request),
+        request: (spec, args),
+        is_read_only: spec.has(flag::READ) || has(Flags::NO_WRITES),
+        has_room: place.has_room || has(Flags::ALLOW_OOM),
+        context,
+        running,
+    };
+    let (keys, arguments) = (args.from(3).take(keys), args.from(3 + keys).take(args.len()));
+    let call = Call { function, name, keys, arguments, protocol: reply.protocol() };
+    let result = interpreter.run(call, &mut host, reply.output());
+    let restart = host.timer.into_restart();
+    // SELECT holds only inside the script.
+    if context.session.database != database {
+        context.session.select(database);
+    }
+    if let Some(slow) = restart {
+        reply.cut();
+        context.block_on(BlockedOn::OwnThread(slow));
+    } else if let Err(failure) = result {
+        let (error, stats) = (CommandError::owned(failure.text), &context.node.stats);
+        reply.error(&error);
+        stats.command_failed(found.row(&args));
+        if !failure.is_of_command {
+            stats.failed(&error);
+        }
+    }
+    Ok(())
+}

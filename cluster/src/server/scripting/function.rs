@@ -1,0 +1,208 @@
+//! FUNCTION: libraries of functions. Their texts are a global of the shard, so they are stored and
+//! replicated.
+
+use std::collections::BTreeSet;
+
+use rustidocs_lua::header;
+
+use super::interpreters::{Libraries, Library, error, with_libraries};
+use super::slow;
+use crate::command::{Args, CommandError, Reply};
+use crate::keyspace::globals::Global;
+use crate::rdb::libraries;
+use crate::server::command::SessionContext;
+use crate::server::command::subcommand::{self, Subcommand};
+use crate::{glob, rdb};
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+#[rustfmt::skip]
+const MEMBERS: &[Subcommand] = &[
+    Subcommand { name: "delete", arity: 3, handler: delete, help: &["DELETE <library>", "    Removes a library."] },
+    Subcommand { name: "dump", arity: 2, handler: dump, help: &["DUMP", "    Returns all libraries, for RESTORE."] },
+    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Removes all libraries."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Ends a slow function that has not written."] },
+    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describes libraries and their functions."] },
+    Subcommand { name: "load", arity: -3, handler: load, help: &["LOAD [REPLACE] <code>", "    Adds a library, and returns its name."] },
+    Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Adds the libraries of a DUMP."] },
+    Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Describes a slow function, and counts all."] },
+];
+
+pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    subcommand::run("function", MEMBERS, context, args, reply)
+}
+
+/// The fate of stored libraries when new ones are added.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Policy {
+    /// They stay, and no name may be used again.
+    Append,
+    /// Those with the name of a new one are removed.
+    Replace,
+    /// All are removed.
+    Flush,
+}
+
+/// Adds libraries, all or none. `exists` is the error for a name that is taken.
+fn add(
+    context: &mut SessionContext<'_>,
+    new: &[&[u8]],
+    policy: Policy,
+    exists: fn(&str) -> String,
+) -> Result {
+    if !context.make_room() {
+        return Err(CommandError::OutOfMemory);
+    }
+    let mut names = BTreeSet::new();
+    for source in new {
+        if let Some(twice) = names.replace(header::of_library(source).map_err(error)?) {
+            return Err(error(exists(&twice)));
+        }
+    }
+    context.change_global(Global::Functions, |stored| {
+        let mut kept = Vec::new();
+        for source in libraries::split(stored).filter(|_| policy != Policy::Flush) {
+            match header::of_library(source).ok().filter(|name| names.contains(name)) {
+                Some(name) if policy == Policy::Append => return Err(error(exists(&name))),
+                Some(_) => {}
+                None => kept.push(source),
+            }
+        }
+        let mut loaded = Libraries::load(libraries::join(&kept).into())?;
+        new.iter().try_for_each(|source| loaded.add(source))?;
+        kept.extend(new);
+        Ok(libraries::join(&kept))
+    })
+}
+
+fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (last, source) = (args.len() - 1, args.at(args.len() - 1));
+    if let Some(unknown) = (2..last).find(|index| !args.is(*index, "replace")) {
+        return Err(error(format!("Unknown option given: {}", String::from_utf8_lossy(args.at(unknown)))));
+    }
+    let policy = if last > 2 { Policy::Replace } else { Policy::Append };
+    add(context, &[source], policy, |name| format!("Library '{name}' already exists"))?;
+    reply.bulk(header::of_library(source).map_err(error)?.as_bytes());
+    Ok(())
+}
+
+fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let policy = match args.len() {
+        5.. => return Err(subcommand::wrong("function", args.at(1))),
+        3 => Policy::Append,
+        _ if args.is(3, "append") => Policy::Append,
+        _ if args.is(3, "replace") => Policy::Replace,
+        _ if args.is(3, "flush") => Policy::Flush,
+        _ => {
+            return Err(error(
+                "Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.".into(),
+            ));
+        }
+    };
+    let sources = libraries::restore(args.at(2)).map_err(|why| match why {
+        rdb::Error::Envelope => error("DUMP payload version or checksum are wrong".into()),
+        _ => error("given type is not a function".into()),
+    })?;
+    let sources: Vec<_> = sources.iter().map(Vec::as_slice).collect();
+    add(context, &sources, policy, |name| format!("Library {name} already exists")).map(|()| reply.ok())
+}
+
+fn dump(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.bulk(&libraries::dump(&context.node.keyspace.globals.get(Global::Functions)));
+    Ok(())
+}
+
+fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    context.change_global(Global::Functions, |stored| {
+        let (gone, kept): (Vec<_>, Vec<_>) =
+            libraries::split(stored).partition(|source| libraries::name(source) == Some(args.at(2)));
+        if gone.is_empty() { Err(error("Library not found".into())) } else { Ok(libraries::join(&kept)) }
+    })?;
+    reply.ok();
+    Ok(())
+}
+
+fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if args.len() > 3 {
+        return Err(subcommand::wrong("function", args.at(1)));
+    }
+    if args.len() == 3 && !args.is(2, "sync") && !args.is(2, "async") {
+        return Err(error("FUNCTION FLUSH only supports SYNC|ASYNC option".into()));
+    }
+    context.change_global(Global::Functions, |_| Ok(Vec::new())).map(|()| reply.ok())
+}
+
+fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    slow::kill(context.node, true).map(|()| reply.ok())
+}
+
+fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (mut with_code, mut pattern, mut words) = (false, None, args.from(2));
+    while let Some(word) = words.next() {
+        if !with_code && word.eq_ignore_ascii_case(b"withcode") {
+            with_code = true;
+        } else if pattern.is_none() && word.eq_ignore_ascii_case(b"libraryname") {
+            pattern = Some(words.next().ok_or_else(|| error("library name argument was not given".into()))?);
+        } else {
+            return Err(error(format!("Unknown argument {}", String::from_utf8_lossy(word))));
+        }
+    }
+    let pattern = pattern.unwrap_or(b"*");
+    with_libraries(context.node, |libraries| {
+        libraries.failure.clone().map_or(Ok(()), Err)?;
+        let is_asked = |library: &&Library| glob::matches_ignoring_case(pattern, library.name.as_bytes());
+        reply.array(libraries.loaded.iter().filter(is_asked).count());
+        libraries.loaded.iter().filter(is_asked).for_each(|library| describe(library, with_code, reply));
+        Ok(())
+    })
+}
+
+fn describe(library: &Library, with_code: bool, reply: &mut Reply<'_>) {
+    reply.map(3 + usize::from(with_code));
+    for word in ["library_name", &library.name, "engine", "LUA", "functions"] {
+        reply.bulk(word.as_bytes());
+    }
+    reply.array(library.functions.len());
+    for function in &library.functions {
+        reply.map(3);
+        for word in ["name", &function.name, "description"] {
+            reply.bulk(word.as_bytes());
+        }
+        reply.bulk_or_null(function.description.as_ref().map(String::as_bytes));
+        reply.bulk(b"flags");
+        reply.set(function.flags.names().count());
+        function.flags.names().for_each(|name| reply.simple(name));
+    }
+    if with_code {
+        reply.bulk(b"library_code");
+        reply.bulk(&library.source);
+    }
+}
+
+fn stats(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.map(2);
+    reply.bulk(b"running_script");
+    let slow = context.node.scripts.slow();
+    match slow.as_ref().and_then(|script| Some((script, script.call.as_ref()?))) {
+        Some((script, call)) => {
+            reply.map(3);
+            ["name", &script.name, "command"].iter().for_each(|word| reply.bulk(word.as_bytes()));
+            reply.array(call.len());
+            call.iter().for_each(|word| reply.bulk(word));
+            reply.bulk(b"duration_ms");
+            reply.count(script.began.elapsed().as_millis() as usize);
+        }
+        None => reply.null(),
+    }
+    reply.bulk(b"engines");
+    reply.map(1);
+    reply.bulk(b"LUA");
+    reply.map(2);
+    with_libraries(context.node, |libraries| {
+        reply.bulk(b"libraries_count");
+        reply.count(libraries.loaded.len());
+        reply.bulk(b"functions_count");
+        reply.count(libraries.loaded.iter().map(|library| library.functions.len()).sum());
+        Ok(())
+    })
+}

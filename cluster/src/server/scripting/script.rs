@@ -1,0 +1,52 @@
+//! SCRIPT: the scripts that a node knows. They are not stored or replicated: clients send them again after
+//! NOSCRIPT.
+
+use super::eval::{self, NO_SCRIPT};
+use super::slow;
+use crate::command::{Args, CommandError, Reply};
+use crate::server::command::SessionContext;
+use crate::server::command::subcommand::{self, Subcommand};
+
+type Result = std::result::Result<(), CommandError>;
+
+#[rustfmt::skip]
+const MEMBERS: &[Subcommand] = &[
+    Subcommand { name: "exists", arity: -3, handler: exists, help: &["EXISTS <sha1> [<sha1> ...]", "    Says which scripts are known."] },
+    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Forgets all scripts."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Ends a slow script that has not written."] },
+    Subcommand { name: "load", arity: 3, handler: load, help: &["LOAD <script>", "    Keeps a script, and returns its SHA-1."] },
+    Subcommand { name: "show", arity: 3, handler: show, help: &["SHOW <sha1>", "    Returns the text of a script."] },
+];
+
+pub(super) fn script(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    subcommand::run("script", MEMBERS, context, args, reply)
+}
+
+fn exists(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.array(args.len() - 2);
+    args.from(2).for_each(|sha| reply.flag(context.node.scripts.get(sha, context.clock.now_ms).is_some()));
+    Ok(())
+}
+
+fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    if args.len() > 3 || args.len() == 3 && !args.is(2, "sync") && !args.is(2, "async") {
+        return Err(CommandError::text("ERR SCRIPT FLUSH only support SYNC|ASYNC option"));
+    }
+    context.node.scripts.flush();
+    reply.ok();
+    Ok(())
+}
+
+fn kill(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    slow::kill(context.node, false).map(|()| reply.ok())
+}
+
+fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    eval::load(context.node, args.at(2), true, context.clock.now_ms)
+        .map(|script| reply.bulk(script.sha.as_bytes()))
+}
+
+fn show(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    reply.bulk(&context.node.scripts.get(args.at(2), context.clock.now_ms).ok_or(NO_SCRIPT)?.source);
+    Ok(())
+}
