@@ -42,6 +42,9 @@ pub(super) const OPEN_MAX: usize = 64;
 /// The part of the time that steps may use: one in this many.
 const SHARE: u32 = 100;
 
+/// Longest time that counts as the work of a step, for each [`BYTES_MAX`] begun.
+const WORK_MAX: Duration = Duration::from_millis(5);
+
 /// Interval for checking the settings while digests are turned off.
 const OFF: Duration = Duration::from_secs(1);
 
@@ -109,8 +112,14 @@ impl DigestSender {
         // If nothing is being written, the replica has all records already.
         self.open.retain(|(range, cut)| told[*range] < *cut);
         let pace = period * slots / SLOTS as u32;
-        self.due = began + pace.max(began.elapsed() * SHARE);
+        self.due = began + pace.max(rest(began.elapsed(), bytes));
     }
+}
+
+/// Time from a step to the next one that keeps [`SHARE`]. The clock also runs while the thread waits for a
+/// processor or a lock. That is no work, and a stall of a second must not stop the digests for a hundred.
+fn rest(took: Duration, bytes: usize) -> Duration {
+    took.min(WORK_MAX * (1 + bytes / BYTES_MAX) as u32) * SHARE
 }
 
 /// The digest of a slot, or of some of its keys.
@@ -371,6 +380,14 @@ mod tests {
             });
             prop_assert_eq!(differ, 1);
         }
+    }
+
+    #[test]
+    fn the_rest_after_a_step_grows_with_its_work_and_not_with_a_stall() {
+        let ms = Duration::from_millis;
+        assert_eq!(rest(ms(1), 0), ms(100));
+        assert_eq!(rest(ms(200), 100 * BYTES_MAX), ms(20_000));
+        assert_eq!(rest(ms(60_000), 1_000), ms(500));
     }
 
     #[test]

@@ -13,6 +13,7 @@ use shared::testing::node::{Node, Program};
 use shared::testing::{cases, wait};
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::raw::Raw;
 use crate::replication::{in_sync, primary, received, replica_of, rewrite, same};
 use crate::server::Server;
@@ -57,15 +58,6 @@ fn write_and_undo(client: &mut Raw) {
         ["HSET hash:7 c 1", "HDEL hash:7 c", "INCR {many}7", "DECR {many}7", "LPUSH list:7 x", "LPOP list:7"]
     {
         client.say(line);
-    }
-}
-
-/// Stops the writers when dropped, even if the test fails.
-struct Stops<'s>(&'s AtomicBool);
-
-impl Drop for Stops<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
     }
 }
 

@@ -4,7 +4,7 @@
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -15,6 +15,7 @@ use shared::testing::wire::Wire;
 
 use crate::cluster_troubles::patient_cluster;
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::raw::Raw;
 
 /// The node timeout of the clusters in tests.
@@ -123,7 +124,7 @@ enum Level {
 
 /// Counts up a key in a pipeline, until the server refuses or is gone. `done` gets the highest number that
 /// counts as done.
-fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64) {
+fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64, stop: &AtomicBool) {
     let mut wire = Wire::connect(port);
     if matches!(level, Level::Quorum) {
         assert!(wire.call(&["CLIENT", "CONSISTENCY", "QUORUM"]).is_ok());
@@ -132,7 +133,7 @@ fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64) {
     if matches!(level, Level::Saved) {
         requests += "WAITAOF 1 0 10000\r\n";
     }
-    while wire.try_send_raw(requests.as_bytes()).is_some() {
+    while !stop.load(Ordering::Relaxed) && wire.try_send_raw(requests.as_bytes()).is_some() {
         let mut answered = 0;
         for _ in 0..PIPELINE {
             let Some(value) = wire.try_read().and_then(|value| value.as_int()) else { return };
@@ -160,10 +161,14 @@ fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(9).collect();
     let levels = [Level::One, Level::Quorum, Level::Saved].into_iter().cycle();
     let answers: Vec<AtomicU64> = keys.iter().map(|_| AtomicU64::new(0)).collect();
+    let stop = &AtomicBool::new(false);
     thread::scope(|scope| {
-        for ((key, answers), level) in keys.iter().zip(&answers).zip(levels) {
-            scope.spawn(move || count_up(old.port(), key, level, answers));
-        }
+        let _stops = Stops(stop);
+        let clients: Vec<_> = (keys.iter().zip(&answers).zip(levels))
+            .map(|((key, answers), level)| {
+                scope.spawn(move || count_up(old.port(), key, level, answers, stop))
+            })
+            .collect();
         let busy = |answers: &AtomicU64| answers.load(Ordering::Relaxed) > 20 * PIPELINE as u64;
         wait::until("every client has had answers", || answers.iter().all(busy));
         old.process().unwrap().pause();
@@ -171,7 +176,9 @@ fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another
         wait::until("the replica takes over", || replication(new, "role:") == "master");
         wait::until("two node timeouts are over", || stopped.elapsed() > 2 * node_timeout);
         old.process().unwrap().resume();
-        // The connections of its clients end.
+        wait::until("the connections of its clients end", || {
+            clients.iter().all(|client| client.is_finished())
+        });
     });
     let mut client = raw(new);
     for (key, answers) in keys.iter().zip(&answers) {
@@ -205,11 +212,12 @@ fn a_primary_hands_over_without_a_lost_write_or_an_error() {
     let cluster = in_sync();
     let key = key_at(&cluster, 2);
     let ports = [cluster.node(2).port(), cluster.node(5).port()];
-    let (stop, counter) = (std::sync::atomic::AtomicBool::new(false), key.clone());
+    let (stop, counter) = (AtomicBool::new(false), key.clone());
     let written = std::thread::scope(|scope| {
+        let stops = Stops(&stop);
         let writer = scope.spawn(|| {
             let (mut client, mut written) = (Raw::connect(ports[0], false), 0);
-            while !stop.load(std::sync::atomic::Ordering::Relaxed) {
+            while !stop.load(Ordering::Relaxed) {
                 match client.say(&format!("INCR {counter}")).as_str() {
                     moved if moved.starts_with("-MOVED") => client = Raw::connect(ports[1], false),
                     answer => {
@@ -227,7 +235,7 @@ fn a_primary_hands_over_without_a_lost_write_or_an_error() {
         println!("handed over in {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(4));
         wait::until("the old one follows", || replication(cluster.node(5), "in_sync_copies:") == "2");
-        stop.store(true, std::sync::atomic::Ordering::Relaxed);
+        drop(stops);
         writer.join().unwrap()
     });
     assert_eq!(raw(cluster.node(5)).say(&format!("GET {key}")), format!("${written}"));

@@ -17,6 +17,7 @@ use shared::testing::process::Process;
 use shared::testing::{binary, wait};
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::raw::{Frame, Raw};
 
 fn raw(node: &Node) -> Raw {
@@ -96,6 +97,7 @@ fn slots_move_under_writes_without_an_error_or_a_loss() {
     let tags = tags(0, 4_095, 40);
     let stop = AtomicBool::new(false);
     let (counted, slowest) = std::thread::scope(|scope| {
+        let stops = Stops(&stop);
         let writers = [false, true].map(|in_transaction| {
             let (cluster, stop) = (&cluster, &stop);
             let tags: Vec<String> = tags.iter().map(|tag| format!("{tag}{in_transaction}")).collect();
@@ -124,7 +126,7 @@ fn slots_move_under_writes_without_an_error_or_a_loss() {
                 raw(cluster.node(to)).say(&format!("GET {}false", tags[0])) != before
             });
         }
-        stop.store(true, Ordering::Relaxed);
+        drop(stops);
         let ended = writers.map(|writer| writer.join().unwrap());
         (ended.map(|(counted, _)| counted), ended.map(|(_, slowest)| slowest))
     });

@@ -347,8 +347,9 @@ fn a_key_of_a_migrating_slot_is_on_its_way_until_the_other_node_says_that_it_kee
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let to_id = id(&mut target);
     for (kept, goes) in [("-ERR the store takes no more writes", false), ("*2\r\n:1\r\n:0", true)] {
-        let (allow, allowed) = mpsc::channel();
         std::thread::scope(|scope| {
+            // A panic drops the sender, so the scope does not wait for the stand-in for ever.
+            let (allow, allowed) = mpsc::channel();
             scope.spawn(|| stand_in(&listener, kept, move || allowed.recv().unwrap()));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]);
             assert!(answer.is_ok(), "{answer}");

@@ -12,6 +12,7 @@ use shared::testing::node::Program;
 use shared::testing::wait;
 
 use crate::cluster_proxy::{OPTIONS, raw, tag_at, with_replicas};
+use crate::load::Stops;
 use crate::raw::Raw;
 
 /// The expected replies of a store of integers, in the form in which frames are printed.
@@ -159,7 +160,7 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
                 }
             });
         }
-        let _ends = Ends(&over);
+        let _stops = Stops(&over);
         // The work waits for the load, so that both run at the same time.
         work(&|| {
             let before = all();
@@ -169,15 +170,6 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
         });
         println!("pipelines: {:?}", all());
     });
-}
-
-/// Ends the load, also after a panic.
-struct Ends<'o>(&'o AtomicBool);
-
-impl Drop for Ends<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
 }
 
 /// Like [`pipeline`], but with keys that no other client uses.
@@ -313,7 +305,7 @@ fn when_an_owner_is_killed_writes_go_on_through_other_nodes_and_none_is_done_twi
             .zip(&keys)
             .map(|(client, key)| scope.spawn(|| count_up(client, key, &over)))
             .collect();
-        let _ends = Ends(&over);
+        let _stops = Stops(&over);
         let mut watcher = raw(cluster.node(2));
         wait::until("it counts", || {
             watcher.say(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)

@@ -11,6 +11,7 @@ use shared::testing::cluster::Cluster;
 use shared::testing::node::{Node, Program};
 use shared::testing::wait;
 
+use crate::load::Stops;
 use crate::raw::Raw;
 
 fn raw(node: &Node) -> Raw {
@@ -195,6 +196,7 @@ fn a_replica_that_was_away_under_load_gets_what_it_missed_and_no_range_whole() {
     let port = cluster.node(0).port();
     let (stop, written) = (AtomicBool::new(false), AtomicUsize::new(0));
     thread::scope(|scope| {
+        let stops = Stops(&stop);
         scope.spawn(|| {
             let mut client = Raw::connect(port, false);
             while !stop.load(Ordering::Relaxed) {
@@ -212,7 +214,7 @@ fn a_replica_that_was_away_under_load_gets_what_it_missed_and_no_range_whole() {
         let missed = written.load(Ordering::Relaxed) - before;
         cluster.node_mut(3).start();
         in_sync(cluster.node(0));
-        stop.store(true, Ordering::Relaxed);
+        drop(stops);
         let whole = replication(cluster.node(3), "ranges_received:");
         println!("{missed} writes while it was away, {whole} ranges came whole");
         assert!(missed > 0);

@@ -12,6 +12,7 @@ use shared::slot::Slot;
 use shared::testing::wait;
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::replication::same;
 use crate::server::Server;
 use crate::templates::{Generator, collections, strings};
@@ -31,9 +32,27 @@ fn number(server: &Server, field: &str) -> u64 {
 }
 
 /// Waits until the replica has compared all slots this many more times.
+///
+/// After each step, the primary rests a hundred times as long as the step took. So a busy machine makes a
+/// round much longer, and each quarter of it has a deadline of its own.
 fn rounds(replica: &Server, rounds: u64) {
-    let until = number(replica, "range_digests_checked") + rounds * SLOTS as u64;
-    wait::until("all slots are compared", || number(replica, "range_digests_checked") >= until);
+    let checked = || number(replica, "range_digests_checked");
+    let before = checked();
+    for slots in (1..=4 * rounds).map(|quarters| quarters * SLOTS as u64 / 4) {
+        wait::until(&format!("{slots} more slots are compared"), || checked() >= before + slots);
+    }
+}
+
+/// Fills the memory until more keys are evicted. With so few round trips, a FLUSHALL seldom comes between.
+fn fill_until_evicted(primary: &Server) {
+    let evicted = || primary.number("stats", "evicted_keys");
+    let (before, value) = (evicted(), "x".repeat(4_000));
+    let (mut client, mut keys) = (primary.connect(), 0..);
+    wait::until("keys are evicted", || {
+        keys.by_ref().take(100).for_each(|key: u64| client.send_line(&format!("SET large:{key} {value}")));
+        (0..100).for_each(|_| assert_eq!(client.read().text, b"OK"));
+        evicted() > before
+    });
 }
 
 /// Replaces bytes in the log of a range by others of the same length. The record stays valid.
@@ -145,6 +164,7 @@ fn nothing_differs_under_a_load_of_every_kind() {
     let stop = AtomicBool::new(false);
     let filled = "x".repeat(200);
     thread::scope(|scope| {
+        let _stops = Stops(&stop);
         for (number, templates) in
             [strings::TEMPLATES, collections::TEMPLATES, strings::TEMPLATES].into_iter().enumerate()
         {
@@ -162,8 +182,7 @@ fn nothing_differs_under_a_load_of_every_kind() {
                 }
             });
         }
-        // This thread fills the memory until keys are evicted, lets keys expire, renames keys, and runs
-        // transactions.
+        // This thread adds keys, lets keys expire, renames keys, and runs transactions.
         scope.spawn(|| {
             let mut client = primary.connect();
             let mut number = 0_u64;
@@ -188,12 +207,12 @@ fn nothing_differs_under_a_load_of_every_kind() {
                 }
             }
         });
-        // Under this load, four rounds together may take longer than one wait.
-        (0..4).for_each(|_| rounds(&replica, 1));
-        wait::until("keys were evicted and have expired", || {
-            primary.number("stats", "evicted_keys") > 0 && primary.number("stats", "expired_keys") > 0
-        });
-        stop.store(true, Ordering::Relaxed);
+        // The threads alone fill the memory only by luck: mostly a FLUSHALL comes first.
+        for _ in 0..4 {
+            fill_until_evicted(&primary);
+            rounds(&replica, 1);
+        }
+        wait::until("keys have expired", || primary.number("stats", "expired_keys") > 0);
     });
     // A key that expires between the two comparisons would be missing on one node.
     wait::until("what was to die soon is gone", || primary.connect().say("KEYS short:*") == "*[]");

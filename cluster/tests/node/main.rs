@@ -3,7 +3,7 @@
 //! # Layout
 //!
 //! - [`server`]: one node. [`raw`]: a connection that shows replies exactly as they came. [`contents`]: the
-//!   whole data of a node.
+//!   whole data of a node. [`load`]: the end of threads that write meanwhile.
 //! - [`differential`]: random commands must have the same replies on our node and on redis-server.
 //!   [`templates`]: these commands. [`scripts`]: the same comparison for scripts with several clients.
 //! - [`side_effects`]: effects of random commands besides their replies, on transactions and on the access
@@ -79,6 +79,7 @@ mod info;
 mod invalidation;
 mod ioredis;
 mod latency;
+mod load;
 mod local;
 mod lua;
 mod monitor;

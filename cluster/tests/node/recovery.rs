@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::raw::Raw;
 use crate::server::Server;
 use crate::templates::{Generator, collections, strings};
@@ -145,6 +146,7 @@ fn with_appendfsync_always_every_answered_write_survives_sigkill() {
         let killed = AtomicBool::new(false);
         let port = server.node.port();
         thread::scope(|scope| {
+            let stops = Stops(&killed);
             let writers: Vec<_> = answered
                 .iter()
                 .enumerate()
@@ -161,7 +163,7 @@ fn with_appendfsync_always_every_answered_write_survives_sigkill() {
                 count.sum::<u64>() > enough
             });
             server.node.kill();
-            killed.store(true, Ordering::Release);
+            drop(stops);
             for (slot, writer) in answered.iter_mut().zip(writers) {
                 *slot = writer.join().unwrap();
             }
@@ -182,6 +184,9 @@ fn with_appendfsync_always_every_answered_write_survives_sigkill() {
 fn write_until_it_ends(port: u16, writer: usize, first: u64, killed: &AtomicBool) -> u64 {
     let mut client = Raw::connect(port, false);
     for number in first.. {
+        if killed.load(Ordering::Acquire) {
+            return number;
+        }
         client.send_bytes(b"MULTI\r\n");
         client.send_bytes(
             format!("RPUSH {{{writer}}}l {number}\r\nSET {{{writer}}}k {number}\r\nEXEC\r\n").as_bytes(),

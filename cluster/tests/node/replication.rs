@@ -11,6 +11,7 @@ use shared::testing::node::Program;
 use shared::testing::{Node, TempFolder, wait};
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::server::Server;
 use crate::templates::{Generator, collections, strings};
 
@@ -107,6 +108,7 @@ fn ranges_are_received_while_writes_go_on_and_each_effect_counts_once() {
     rewrite(&primary);
     let stop = AtomicBool::new(false);
     let replica = thread::scope(|scope| {
+        let stops = Stops(&stop);
         for writer in 0..4 {
             let (primary, stop) = (&primary, &stop);
             scope.spawn(move || {
@@ -125,7 +127,7 @@ fn ranges_are_received_while_writes_go_on_and_each_effect_counts_once() {
             replica.info("replication", "master_link_status") == "up"
                 && replica.info("replication", "master_sync_in_progress") == "0"
         });
-        stop.store(true, Ordering::Relaxed);
+        drop(stops);
         replica
     });
     assert!(received(&replica) > 0);

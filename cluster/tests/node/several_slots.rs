@@ -10,6 +10,7 @@ use shared::slot::Slot;
 use shared::testing::wait;
 
 use crate::contents::contents;
+use crate::load::Stops;
 use crate::raw::Raw;
 use crate::recovery::kill_and_start;
 use crate::replication::{in_sync, primary, replica_of, rewrite, same};
@@ -140,16 +141,9 @@ fn a_write_of_which_one_log_lost_its_part_is_gone_as_a_whole() {
 
 /// Runs `meanwhile` while transfers are made.
 fn with_transfers(primary: &Server, meanwhile: impl FnOnce()) {
-    /// Stops the writer also when the test fails.
-    struct Stop<'s>(&'s AtomicBool);
-    impl Drop for Stop<'_> {
-        fn drop(&mut self) {
-            self.0.store(true, Ordering::Relaxed);
-        }
-    }
     let (stop, mut client) = (AtomicBool::new(false), primary.connect());
     thread::scope(|scope| {
-        let _stop = Stop(&stop);
+        let _stops = Stops(&stop);
         scope.spawn(|| {
             while !stop.load(Ordering::Relaxed) {
                 transfer(&mut client, 7);
