@@ -194,7 +194,8 @@ const requests = {
     await ana.keyboard.type('oak, beech\n')
     await ana.getByRole('button', { name: 'Choose' }).waitFor()
     await ana.keyboard.type('pine\n')
-    await ana.getByText('only what is in its list').waitFor()
+    // If the answer takes more than a second, the banner has these words too.
+    await ana.getByRole('status').getByText('only what is in its list').waitFor()
     await ana.keyboard.press('Escape')
     await ana.keyboard.press('Alt+ArrowDown')
     await ana.getByRole('menuitem', { name: 'oak' }).waitFor()

@@ -5,7 +5,7 @@
 // The messages of the service are held back while she types, so no step depends on the speed of the machine.
 
 import assert from 'node:assert/strict'
-import { cell, shows } from './cells.mjs'
+import { cell, goTo, shows } from './cells.mjs'
 import { accessible, faults, person, saved, serve, text, until } from './chromium.mjs'
 
 const ana = await person('Ana')
@@ -25,6 +25,34 @@ async function unanswered (work) {
   await work()
   held.forEach(deliver => deliver())
   held = null
+}
+
+/**
+ * Does something while the page's timers of one second stand still. `started()` gives a function that ends
+ * those which have begun so far.
+ */
+async function withoutSeconds (work) {
+  const clock = await ana.evaluateHandle(() => {
+    const [real, timers] = [{ setTimeout, clearTimeout }, new Map()]
+    let made = 0
+    globalThis.setTimeout = (run, ms) => ms === 1_000 ? (timers.set(--made, run), made) : real.setTimeout.call(null, run, ms)
+    globalThis.clearTimeout = id => timers.delete(id) || real.clearTimeout.call(null, id)
+    return { real, timers }
+  })
+  const started = async () => {
+    const ids = await clock.evaluate(({ timers }) => [...timers.keys()])
+    return () => clock.evaluate(({ timers }, ids) => {
+      for (const id of ids) {
+        timers.get(id)?.()
+        timers.delete(id)
+      }
+    }, ids)
+  }
+  await work(started)
+  await clock.evaluate(({ real, timers }) => {
+    Object.assign(globalThis, real)
+    timers.forEach(run => run())
+  })
 }
 
 /** Types texts, and presses the keys in `<>`. */
@@ -217,6 +245,32 @@ const requests = {
     await ana.getByRole('gridcell', { selected: true }).and(cell(ana, 'A9')).waitFor()
     await keys('<Alt+x><Control+Backspace><Control+Shift+Space><ArrowDown>')
     await show({ A1: '10', A2: '33', E1: '日本' })
+  },
+
+  /** A refusal stays in the banner only if its own command has waited for a second. */
+  async refuse () {
+    const banner = ana.locator('.missing li', { hasText: 'G2: =1)' })
+    await goTo(ana, 'G1')
+    await withoutSeconds(async started => {
+      await unanswered(async () => {
+        await keys('1<Enter>')
+        await shows(ana, 'G1', '1')
+        const endFirstSecond = await started()
+        await keys('=1)<Enter>')
+        await editor.waitFor({ state: 'hidden' })
+        await endFirstSecond()
+      })
+      await holds(editor, '=1)')
+      assert.equal(await banner.count(), 0, 'the banner tells of a command that has not waited')
+      await unanswered(async () => {
+        await keys('<Enter>')
+        await editor.waitFor({ state: 'hidden' })
+        await (await started())()
+      })
+      await banner.waitFor()
+      await holds(editor, '=1)')
+    })
+    await keys('<Escape>')
   },
 
   /** What cannot be entered comes back in words. */

@@ -76,7 +76,7 @@ fn a_fast_typist_loses_no_key_and_changes_no_other_cell_while_the_service_does_n
     let mut ana = Yjs::run(&["typing.mjs", &stage.address()]);
     let mut does = |step: &str| drop(ana.ask(step, json!({})));
     ["beginText", "formatText", "beginSheet", "editContent", "typeAhead"].into_iter().for_each(&mut does);
-    ["useTools", "composeInCells", "getBack"].into_iter().for_each(&mut does);
+    ["useTools", "composeInCells", "refuse", "getBack"].into_iter().for_each(&mut does);
     assert_eq!(ana.ask("faults", json!({})), json!([]));
 }
 

@@ -60,7 +60,6 @@ export class SheetConnection {
   /** Tells the service which old connection a new one replaces. */
   private readonly page = randomId()
   private timer: ReturnType<typeof setTimeout> | undefined
-  private writing: ReturnType<typeof setTimeout> | undefined
   private pause = RETRY_MS_MIN
   private made = 0
   /** Number of the last command that this connection has answered. */
@@ -120,7 +119,7 @@ export class SheetConnection {
     this.unsaved.push(unsaved)
     if (this.isOpen) {
       this.send(unsaved)
-      this.writing ??= setTimeout(() => this.write(), WRITE_WAIT_MS)
+      if (entry !== undefined) this.writeLater(entry)
     } else this.write()
     this.report()
     return true
@@ -149,9 +148,14 @@ export class SheetConnection {
   }
 
   private write(): void {
-    clearTimeout(this.writing)
-    this.writing = undefined
     this.journal.write(this.entries)
+  }
+
+  /** Each command has its own time: one in the journal counts as one that had to wait. */
+  private writeLater(entry: Entry): void {
+    setTimeout(() => {
+      if (this.entries.includes(entry)) this.journal.write([entry])
+    }, WRITE_WAIT_MS)
   }
 
   /** A later tab delivers only what was never sent. */
