@@ -90,7 +90,8 @@ fn a_primary_under_load_is_followed_and_replaced_with_equal_data() {
     run(
         &mut theirs,
         "XGROUP CREATE jobs2 g 0 | XREADGROUP GROUP g ana COUNT 5 STREAMS jobs2 > | XAUTOCLAIM jobs2 g bo 0 0 COUNT 2
-        XACK jobs g 1-9 | MOVE wide 3 | SWAPDB 0 3 | SET swapped 1 | SWAPDB 0 3 | PFADD hll a b",
+        XACK jobs g 1-9 | MOVE wide 3 | SWAPDB 0 3 | SET swapped 1 | SWAPDB 0 3 | PFADD hll a b
+        MSET weight:2 1 weight:3 0 | SORT i16 BY weight:* GET weight:* STORE sorted",
     );
     let payload = theirs.call(&["DUMP", "scores"]).text;
     theirs.call(&[&b"RESTORE"[..], b"restored", b"9000000", &payload]);
