@@ -14,6 +14,7 @@
 //! - [`tidy`]: checks rules that neither the compiler nor clippy knows.
 //! - [`child`]: child processes that end with xtask.
 //! - [`openapi`]: the service against its own description.
+//! - [`programs`]: programs of the Redis world on our node.
 //! - [`redis_suite`]: the test suite of Redis against our node.
 //! - [`repository`]: paths in the repository.
 
@@ -25,6 +26,7 @@ mod child;
 mod openapi;
 mod package;
 mod pictures;
+mod programs;
 mod redis_suite;
 mod repository;
 mod run;
@@ -48,6 +50,7 @@ cargo xtask COMMAND
   test --doc            the examples in the documentation
   test --s3             a part of --all: versions and backups on the S3 of SeaweedFS
   test --openapi        a part of --all: schemathesis sends requests as /openapi.json describes them
+  test --programs       a part of --all: BullMQ, Celery and other programs of the Redis world on our node
   test --redis-suite [UNIT]…
                         a part of --all: Redis 7.0's own tests, on our node and on redis-server
   test --package [--programs DIR]

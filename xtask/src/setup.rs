@@ -159,7 +159,13 @@ pub(crate) fn nextest() -> Outcome {
 
 /// Installs packages of Node.js for every test folder with a lock file.
 pub(crate) fn node_packages() -> Outcome {
-    for folder in ["cluster/tests/ioredis", "doc-service/tests/node", "examples/tiptap", web::FOLDER] {
+    for folder in [
+        "cluster/tests/ioredis",
+        "cluster/tests/programs",
+        "doc-service/tests/node",
+        "examples/tiptap",
+        web::FOLDER,
+    ] {
         install_node_packages(&root().join(folder))?;
     }
     Ok(())

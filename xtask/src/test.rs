@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::bench::free_port;
 use crate::child::{Service, finish};
 use crate::repository::{built, root};
-use crate::{Outcome, build, openapi, package, redis_suite, setup, sim, translations, web};
+use crate::{Outcome, build, openapi, package, programs, redis_suite, setup, sim, translations, web};
 
 /// Makes random tests try more cases than they do every day: [`shared::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
@@ -52,6 +52,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     if arguments == ["--openapi"] {
         return openapi::test();
     }
+    if arguments == ["--programs"] {
+        return programs::test();
+    }
     if arguments == ["--s3"] {
         return on_s3();
     }
@@ -76,6 +79,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     // The option `--test-threads` is stronger.
     nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores).to_string());
     if deep {
+        programs::install()?;
         nextest.env(DEEP.0, DEEP.1).arg("--ignore-default-filter");
     }
     finish(nextest)?;
@@ -160,7 +164,7 @@ fn on_s3() -> Outcome {
 }
 
 /// Installs a package into `target/` with micromamba. Returns the folder of its programs.
-fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
+pub(crate) fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
     let folder = root().join(format!("target/servers/{package}-{version}"));
     if !folder.join("bin").exists() {
         if !setup::on_path("micromamba") {

@@ -25,6 +25,7 @@
 //! - [`replication`], [`digests`], [`catch_up`]: a primary and its replicas. `cluster_*`, [`endpoints`],
 //!   [`local`]: several nodes. [`redis_cli`], [`redis_py`], [`ioredis`], [`sentinel`]: programs of other
 //!   projects. [`tls`]: encrypted connections.
+//! - [`programs`]: job queues, locks, rate limiters and other programs of the Redis world.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test that cannot go on ends")]
 
@@ -87,6 +88,7 @@ mod near_cache;
 mod notifications;
 mod observing;
 mod passwords;
+mod programs;
 mod raw;
 mod rdb_payloads;
 mod recovery;

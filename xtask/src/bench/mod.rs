@@ -13,6 +13,7 @@
 //! - [`window`]: the frames of a sheet, and opening a long document.
 //! - [`failover`]: the failover after a primary was killed, and the cost of QUORUM.
 //! - [`losses`]: answered writes that are lost when processes are stopped.
+//! - [`jobs`]: accepted jobs that queues lose at a failover.
 //! - [`moving`]: slots that move under load.
 //! - [`publish`]: the cost of a published message for all nodes of a cluster.
 //! - [`report`]: tables of figures and their goals, as Markdown.
@@ -20,6 +21,7 @@
 mod documents;
 mod encryption;
 mod failover;
+mod jobs;
 mod losses;
 mod moving;
 mod node;
@@ -38,7 +40,7 @@ use crate::repository::root;
 use crate::setup;
 
 /// All parts, in the order in which they run.
-const PARTS: [&str; 10] = [
+const PARTS: [&str; 11] = [
     "node",
     "encryption",
     "documents",
@@ -47,6 +49,7 @@ const PARTS: [&str; 10] = [
     "window",
     "failover",
     "losses",
+    "jobs",
     "moving",
     "publish",
 ];
@@ -73,7 +76,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     build.args(["build", "--release", "--bins"]).current_dir(root());
     if parts.contains(&"window") {
         build.arg("--examples");
-    } else if parts.iter().all(|part| ["node", "encryption"].contains(part)) {
+    } else if parts.iter().all(|part| ["node", "encryption", "jobs"].contains(part)) {
         build.args(["-p", "cluster"]);
     } else if parts == ["sheets"] {
         build.args(["-p", "cluster", "-p", "doc-service"]);
@@ -91,6 +94,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
             "sheets" => sheets::measure()?,
             "failover" => failover::measure()?,
             "losses" => losses::measure()?,
+            "jobs" => jobs::measure(rounds)?,
             "moving" => moving::measure()?,
             "publish" => publish::measure()?,
             _ => window::measure()?,

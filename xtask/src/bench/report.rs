@@ -23,8 +23,8 @@ turn on one machine, with release builds.
 
 `cargo xtask bench` measures everything again and writes this page. With the names of parts it
 writes only their tables: `node`, `encryption`, `documents`, `service`, `sheets`, `window`,
-`failover`, `losses`, `moving`, `publish`. With `--short` there is one round, and the page stays as
-it is.
+`failover`, `losses`, `jobs`, `moving`, `publish`. With `--short` there is one round, and the page
+stays as it is.
 ";
 
 /// The goal for a figure.

@@ -1,0 +1,76 @@
+//! A program of `tests/programs`, in a process of its own.
+
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use shared::testing::{Process, TempFolder, npm};
+
+/// Time limit of a program. `timeout` then ends it together with its workers.
+const LIFE_SECONDS_MAX: &str = "200";
+
+/// Programs that refuse the newest redis-py.
+const ON_REDIS_PY_5: [&str; 2] = ["with_arq.py", "with_limits.py"];
+
+/// A running program. It is ended with its workers when this is dropped.
+pub(super) struct Client {
+    process: Process,
+    /// Its working folder.
+    pub(super) folder: TempFolder,
+}
+
+impl Client {
+    /// Starts a program. `job` is its file, and maybe a variant behind a space. `mode` is `node` or
+    /// `cluster`.
+    pub(super) fn start(job: &str, port: u16, mode: &str) -> Client {
+        let (file, variant) = job.split_once(' ').map_or((job, None), |(file, rest)| (file, Some(rest)));
+        let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs");
+        let (interpreter, source) = if Path::new(file).extension().is_some_and(|end| end == "py") {
+            (python(file), programs.join("python").join(file))
+        } else {
+            npm::install(&programs);
+            ("node".into(), programs.join("js").join(file))
+        };
+        let mut args: Vec<PathBuf> =
+            vec![LIFE_SECONDS_MAX.into(), interpreter, source, port.to_string().into(), mode.into()];
+        args.extend(variant.map(PathBuf::from));
+        let folder = TempFolder::new("program");
+        let process =
+            Process::spawn_with(Path::new("timeout"), &args, &folder.path().join("log"), |command| {
+                command.current_dir(folder.path())
+            });
+        Client { process, folder }
+    }
+
+    /// Waits until the program has printed these words.
+    pub(super) fn wait_for(&mut self, words: &str) {
+        loop {
+            let is_running = self.process.is_running();
+            if self.process.log().contains(words) {
+                return;
+            }
+            assert!(is_running, "the program ended before it said {words:?}");
+            thread::sleep(Duration::from_millis(20));
+        }
+    }
+
+    /// Waits until the program has done its job. Returns everything that it has printed.
+    pub(super) fn finish(mut self) -> String {
+        self.wait_for("all well\n");
+        self.process.log()
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        self.process.terminate();
+    }
+}
+
+/// The Python that has the packages for a file.
+fn python(file: &str) -> PathBuf {
+    let name = if ON_REDIS_PY_5.contains(&file) { "redis-5" } else { "redis-8" };
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/programs/{name}/bin/python"));
+    assert!(path.exists(), "{} is missing: cargo xtask test --programs installs it", path.display());
+    path
+}
