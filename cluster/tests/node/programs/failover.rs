@@ -85,7 +85,7 @@ pub(super) fn run(queue: Queue, server: Program, stall: Duration) -> Counts {
     if !elected {
         cluster.node_mut(PRIMARY).start();
     }
-    fs::write(client.folder.path().join("replaced"), "").expect("a file");
+    fs::write(client.folder.path().join("recovered"), "").expect("a file");
 
     let log = client.finish();
     let line = log.lines().find_map(|line| line.strip_prefix("counts: ")).expect("the counts");
