@@ -72,6 +72,8 @@ impl Interpreter {
             registered: None,
             collect_at: heap::GARBAGE_BYTES_MIN,
             compiled: 0,
+            stack_start: 0,
+            visits: 0,
             was_large: false,
         };
         Ok(Interpreter { state, globals, run, is_broken: false })
@@ -165,7 +167,7 @@ impl Interpreter {
         work: impl FnOnce(&mut State, &Globals) -> values::Result<T>,
     ) -> Result<T, (Failure, Option<String>)> {
         let Interpreter { state, globals, run, is_broken } = self;
-        (run.protocol, run.compiled) = (Protocol::Resp2, 0);
+        (run.protocol, run.compiled, run.stack_start) = (Protocol::Resp2, 0, scope::stack_position());
         state.hook.hook_count = state.hook.base_hook_count;
         let bottom = state.top;
         let result =

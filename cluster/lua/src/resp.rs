@@ -2,8 +2,8 @@
 
 use shared::resp::{Protocol, write};
 
-use crate::heap;
 use crate::values::{Result, State, Table, Val, Values, fail, number};
+use crate::{heap, scope};
 
 /// Deepest reply of a script. A table may contain itself.
 const DEPTH_MAX: usize = 200;
@@ -84,6 +84,7 @@ pub(crate) struct Writer<'w> {
 impl Writer<'_> {
     /// Appends a value that lies inside `depth` tables.
     pub(crate) fn value(&mut self, value: Val, depth: usize) -> Result<()> {
+        scope::visit(self.state)?;
         if self.out.len() - self.start > heap::HEAP_BYTES_MAX {
             return fail("the reply of the script is too long");
         }

@@ -7,7 +7,14 @@ use scoped_tls_hkt::{ReborrowMut, scoped_thread_local};
 use shared::resp::Protocol;
 
 use crate::header::Flags;
-use crate::values::{Result, State, Val, Values};
+use crate::values::{Result, State, Val, Values, fail};
+
+/// Most of the thread's stack that a script may use, bytes. A thread has 2 MiB. The rest is for the callers, and
+/// for recursions that have a small bound of their own.
+const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
+
+/// Number of values that Rust code visits between two checks by the host.
+const VISITS_PER_CHECK: u32 = 256;
 
 /// A command of a script.
 #[derive(Default)]
@@ -75,6 +82,10 @@ pub(crate) struct Run {
     pub(crate) collect_at: usize,
     /// Memory of code that this script has compiled, bytes.
     pub(crate) compiled: usize,
+    /// The address in the thread's stack at which the script began.
+    pub(crate) stack_start: usize,
+    /// Number of calls of [`visit`].
+    pub(crate) visits: u32,
     /// True if the heap was large once. Its arenas never shrink.
     pub(crate) was_large: bool,
 }
@@ -105,9 +116,36 @@ pub(crate) fn with<T>(work: impl FnOnce(Scope<'_>) -> T) -> T {
     SCOPE.with(work)
 }
 
-/// Asks the host whether the script may go on.
+/// Returns the present address in the thread's stack.
+#[inline]
+pub(crate) fn stack_position() -> usize {
+    let here = 0_u8;
+    std::hint::black_box(&raw const here).addr()
+}
+
+/// Bounds the depth and the time of Rust code that walks a value. Call it for each value. Tables that are shared
+/// make a walk far longer than the value is large, and the size of a stack frame depends on the build.
+#[inline]
+pub(crate) fn visit(state: &mut State) -> Result<()> {
+    let (visits, start) = with(|scope| {
+        scope.run.visits = scope.run.visits.wrapping_add(1);
+        (scope.run.visits, scope.run.stack_start)
+    });
+    if visits % VISITS_PER_CHECK == 0 { check(state) } else { check_stack(start) }
+}
+
+#[inline]
+fn check_stack(start: usize) -> Result<()> {
+    if start.abs_diff(stack_position()) > NATIVE_STACK_BYTES_MAX {
+        return fail("stack overflow (too many nested calls or tables)");
+    }
+    Ok(())
+}
+
+/// Checks that the script may go on: it has stack left, and the host agrees.
 pub(crate) fn check(state: &mut State) -> Result<()> {
-    let Err(reason) = with(|scope| scope.host.check()) else { return Ok(()) };
+    let (agrees, start) = with(|scope| (scope.host.check(), scope.run.stack_start));
+    let Err(reason) = agrees else { return check_stack(start) };
     // The script may catch the error. Then its next instruction fails too.
     (state.hook.base_hook_count, state.hook.hook_count) = (1, 1);
     let reason = state.string(reason);

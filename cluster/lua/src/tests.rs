@@ -54,6 +54,9 @@ fn a_script_ends_when_the_host_says_so_whatever_it_is_doing() {
         "while true do coroutine.resume(coroutine.create(function() while true do end end)) end",
         "coroutine.wrap(function() while true do end end)()",
         "table.sort({3, 2, 1}, function() while true do end end)",
+        "local t = {1} for i = 1, 40 do t = {t, t} end return t",
+        "local t = {1} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
+        "local t = {1} for i = 1, 15 do t = {t, t, t} end return cmsgpack.pack(t)",
         "return string.find(string.rep('a', 2000), 'a*b')",
     ] {
         assert!(run_within(&mut interpreter, source, 50).contains("time is up"), "{source}");
@@ -100,9 +103,10 @@ fn depth_is_bounded_within_the_stack_of_a_worker() {
              local function f(n) if n == 0 then return cjson.encode(t) end return (('a'):gsub('a', function() return f(n - 1) end)) end
              return f(190)"
                 .into(),
-            "excessive nesting",
+            "nest",
         ),
         ("return cjson.decode(string.rep('[', 1001))".into(), "too many nested"),
+        ("return cmsgpack.unpack(string.rep('\\145', 1002))".into(), "too many nested"),
     ] {
         let result = run(&source);
         assert!(result.contains(expected), "{expected}: {result}");

@@ -58,6 +58,8 @@ return redis.status_reply('PONG')
 return missing
 fresh = 1
 return 1 +
+return string.format('%x %08X %u %o %#x %#o %.3d %5.3d|%-5d|%+d % d %05d %.0d%%', -1, -2, -1, -1, 255, 8, 5, -5, 3, 4, 5, -6, 0)
+return string.format('%g %e %.3f %10.4g %-8.2f| %c %q %5s|%.1s %i', 1e20, 12345.678, 2.5, 0.00001234, -1, 65, 'a"b', 'x', 'yz', '7')
 return cjson.encode(cjson.decode('{"a":[1,2.5,null,"\\u00e4/"]}'))
 return {cmsgpack.unpack(cmsgpack.pack(1, 'a', {2, 3}))}
 return {struct.unpack('>I2s', struct.pack('>I2s', 258, 'ab'))}

@@ -22,6 +22,7 @@ fn encode(state: &mut State) -> Result<u32> {
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
+    scope::visit(state)?;
     match value {
         Val::Nil | Val::LightUserdata(0) => out.extend_from_slice(b"null"),
         Val::Num(number) if !number.is_finite() => {
@@ -146,6 +147,7 @@ impl Reader<'_> {
     }
 
     fn value(&mut self, state: &mut State, depth: usize) -> Result<Val> {
+        scope::visit(state)?;
         match self.peek() {
             Some(b'"') => self.string().map(|string| state.string(string)),
             Some(open @ (b'[' | b'{')) => self.table(state, open == b'{', depth),

@@ -30,6 +30,7 @@ fn pack(state: &mut State) -> Result<u32> {
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
+    scope::visit(state)?;
     match value {
         Val::Bool(value) => out.push(0xc2 + u8::from(value)),
         Val::Num(value) => write_number(value, out),
@@ -129,6 +130,7 @@ fn unsigned(input: &mut &[u8], bytes: usize) -> Result<u64> {
 }
 
 fn read(state: &mut State, input: &mut &[u8], depth: usize) -> Result<Val> {
+    scope::visit(state)?;
     if depth > UNPACKED_DEPTH_MAX {
         return fail("stack overflow (too many nested tables)");
     }

@@ -173,11 +173,13 @@ fn repeat(state: &mut State) -> Result<u32> {
     state.give_string(repeated)
 }
 
+/// `string.format`. rilua's gets integers as finished strings, because it loses their signs and precisions.
 fn format(state: &mut State) -> Result<u32> {
-    let format = state.string_argument(1)?;
-    let (mut rest, mut number) = (state.bytes(format), 1);
-    let mut size = rest.len();
+    let format = state.check_string(1)?;
+    let (mut rest, mut number) = (&format[..], 1);
+    let (mut passed, mut size) = (Vec::with_capacity(format.len()), format.len());
     while let Some(at) = rest.iter().position(|byte| *byte == b'%') {
+        passed.extend_from_slice(&rest[..=at]);
         rest = &rest[at + 1..];
         let (options, after) =
             rest.split_at(rest.iter().take_while(|byte| b"-+ #.0123456789".contains(byte)).count());
@@ -187,17 +189,65 @@ fn format(state: &mut State) -> Result<u32> {
         }
         number += usize::from(after.first() != Some(&b'%'));
         let length = state.bytes(state.argument(number)).len();
+        size += if after.first() == Some(&b'q') { 4 * length } else { length };
+        let (directive, next) = rest.split_at(rest.len().min(options.len() + 1));
         match after.first() {
             Some(b's') if !matches!(state.argument(number), Val::Str(_) | Val::Num(_)) => {
                 return Err(state.type_error(number, "string"));
             }
-            Some(b'q') => size += 4 * length,
-            _ => size += length,
+            Some(&kind @ (b'd' | b'i' | b'o' | b'u' | b'x' | b'X')) => {
+                let text = integer_text(state.check_number(number)?, options, kind);
+                let text = state.string(text);
+                state.stack_set(state.base + number - 1, text);
+                passed.push(b's');
+            }
+            _ => passed.extend_from_slice(directive),
         }
-        rest = after.get(1..).unwrap_or_default();
+        rest = next;
     }
+    passed.extend_from_slice(rest);
+    let passed = state.string(passed);
+    state.stack_set(state.base, passed);
     heap::reserve(state, size)?;
     string::str_format(state)
+}
+
+/// Formats a number as `printf` of C formats a 64-bit integer. `options` stand between the `%` and `kind`.
+fn integer_text(value: f64, options: &[u8], kind: u8) -> String {
+    let (flags, sizes) = options.split_at(options.iter().take_while(|byte| b"-+ #0".contains(byte)).count());
+    let size = |digits: &[u8]| {
+        digits
+            .iter()
+            .filter(|it| it.is_ascii_digit())
+            .fold(0, |size, digit| size * 10 + usize::from(digit - b'0'))
+    };
+    let mut sizes = sizes.split(|byte| *byte == b'.').map(size);
+    let (width, precision, has) = (sizes.next().unwrap_or(0), sizes.next(), |flag| flags.contains(&flag));
+    let (signed, bits) =
+        (value as i64, if value < 0.0 { (value as i64).cast_unsigned() } else { value as u64 });
+    let is_marked = has(b'#') && bits != 0;
+    let (prefix, digits) = match kind {
+        b'x' => (if is_marked { "0x" } else { "" }, format!("{bits:x}")),
+        b'X' => (if is_marked { "0X" } else { "" }, format!("{bits:X}")),
+        b'o' => ("", format!("{}{bits:o}", if is_marked { "0" } else { "" })),
+        b'u' => ("", bits.to_string()),
+        _ if signed < 0 => ("-", signed.unsigned_abs().to_string()),
+        _ => (
+            if has(b'+') {
+                "+"
+            } else if has(b' ') {
+                " "
+            } else {
+                ""
+            },
+            signed.to_string(),
+        ),
+    };
+    let digits = if precision == Some(0) && digits == "0" { "" } else { &digits };
+    let least =
+        precision.unwrap_or(if has(b'0') && !has(b'-') { width.saturating_sub(prefix.len()) } else { 0 });
+    let text = format!("{prefix}{digits:0>least$}");
+    if has(b'-') { format!("{text:<width$}") } else { format!("{text:>width$}") }
 }
 
 fn concat(state: &mut State) -> Result<u32> {

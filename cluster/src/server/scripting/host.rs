@@ -5,7 +5,7 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::slow::Timer;
-use crate::command::{Args, CommandError, CommandSpec, Reply, Request, flag};
+use crate::command::{Args, CommandError, CommandSpec, Reply, Request, flag, stream};
 use crate::commit::Transaction;
 use crate::commit::route::{self, Route};
 use crate::server::access::{self, Context, needs};
@@ -97,7 +97,7 @@ impl Host<'_, '_, '_> {
         // After its first write, a script is not stopped halfway.
         if !self.timer.has_written() {
             node.check_state(spec, config)?;
-            if !self.has_room && spec.has(flag::DENY_OOM) {
+            if !self.has_room && spec.has(flag::DENY_OOM) && !stream::needs_no_memory(args) {
                 return Err(CommandError::OutOfMemory);
             }
         }
