@@ -1,7 +1,7 @@
 //! `rustidocs-node rebalance --cluster HOST:PORT [--add HOST:PORT]… [--drain NODE]… [--plan]`: spreads the
 //! slots of a cluster evenly over its primaries, and moves as few as possible.
 //!
-//! It is an ordinary client, which uses only `CLUSTER …` commands. It always begins with the present state of
+//! It is an ordinary client, which uses only public commands. It always begins with the present state of
 //! the cluster. So after an interrupted run, the next one continues.
 //!
 //! # Layout
@@ -10,9 +10,11 @@
 //! - [`survey`]: the nodes of the cluster, and their slots.
 //! - [`plan`]: the slots to move.
 //! - [`mover`]: moves them, and shows the progress.
+//! - [`globals`]: gives a new node the functions and users of the cluster.
 //! - [`joining`]: the same for a new node, by itself.
 
 pub mod arguments;
+mod globals;
 pub mod joining;
 mod mover;
 pub mod plan;
@@ -43,7 +45,10 @@ pub async fn run(arguments: Arguments) -> Result<(), String> {
     for new in &arguments.added {
         match arguments.only_plan {
             true => survey.suppose(new).await?,
-            false => added.push(survey.meet(new).await?),
+            false => {
+                added.push(survey.meet(new).await?);
+                globals::copy(&arguments, new).await?;
+            }
         }
     }
     if !added.is_empty() {

@@ -33,6 +33,12 @@ const TAIL_BYTES: u64 = 4_096;
 /// Number of bytes at the beginning of a snapshot that tell when it was taken.
 const HEAD_BYTES: u64 = 256;
 
+/// Time that even a small snapshot may need to be written, seconds.
+const SAVE_S_MIN: u64 = 10;
+
+/// The slowest writing of a snapshot that is plausible, bytes per second.
+const SAVE_BYTES_PER_S_MIN: u64 = 1 << 20;
+
 /// The reason why files of Redis or Valkey were not imported.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot import the data of Redis or Valkey in {path}: {why}")]
@@ -138,7 +144,7 @@ fn fingerprint(path: &Path) -> io::Result<String> {
 fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
     let (snapshot, mut files) = (config.dir.join(&config.dbfilename), append_only_files(config)?);
     // Redis leaves its append-only files behind when they are turned off.
-    if has_data(&snapshot) && files.iter().all(|path| is_older(path, &snapshot)) {
+    if has_data(&snapshot) && is_newest(&snapshot, &files)? {
         files = vec![snapshot];
     }
     if files.is_empty() {
@@ -165,17 +171,35 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
     claim_slots(node).map_err(about(found))
 }
 
-/// Returns true if a file was last written before the second in which a snapshot was taken.
-fn is_older(path: &Path, snapshot: &Path) -> bool {
-    let older = || {
+/// Returns true if a snapshot was taken after the last write to these files.
+///
+/// # Errors
+///
+/// The files seem newer, but that may be the time at which they were copied.
+fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
+    let written_s = |path: &Path| {
+        Some(fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
+    };
+    let taken_s = || {
         let mut head = Vec::new();
         fs::File::open(snapshot).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
         let mut reader = Reader::open(&head, 0).ok()?;
         while reader.advance() == Ok(true) {}
-        let written = fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-        Some(written.as_secs() < reader.snapshot.taken_s)
+        Some(reader.snapshot.taken_s)
     };
-    older() == Some(true)
+    let taken_s = taken_s();
+    if files.iter().all(|path| written_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
+        return Ok(true);
+    }
+    let writing_s = SAVE_S_MIN + fs::metadata(snapshot).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
+    if taken_s.is_some_and(|taken_s| written_s(snapshot) > Some(taken_s.saturating_add(writing_s))) {
+        return Err(about(snapshot)(
+            "there are append-only files too, and a copy has changed their times. If the old server had \
+             `appendonly yes`, move this file away. If not, move the append-only files away",
+        ));
+    }
+    tracing::warn!(file = %snapshot.display(), "this is not imported: the append-only files are newer");
+    Ok(false)
 }
 
 /// Returns the append-only files in their order: those of the manifest, or the single one of Redis 6.

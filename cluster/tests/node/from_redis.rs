@@ -112,6 +112,18 @@ fn an_interrupted_import_begins_again_and_other_files_are_not_mixed_in() {
 }
 
 #[test]
+fn a_copy_that_hides_which_files_are_newer_is_refused() {
+    let (folder, source) = (TempFolder::new("redis"), Server::start(&[]));
+    fs::write(folder.path().join("appendonly.aof"), "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n").unwrap();
+    snapshot(source.node.port(), folder.path());
+    let copied = std::time::SystemTime::now() + std::time::Duration::from_secs(600);
+    for name in ["dump.rdb", "appendonly.aof"] {
+        fs::File::open(folder.path().join(name)).unwrap().set_modified(copied).unwrap();
+    }
+    refuses(folder.path(), &[], &["dump.rdb", "a copy has changed their times"]);
+}
+
+#[test]
 fn damage_and_what_a_node_lacks_stop_the_import() {
     let folder = TempFolder::new("redis");
     let dir = folder.path();
