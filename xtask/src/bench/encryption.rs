@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::process::Command;
 
-use super::node::{Load, whole};
+use super::node::Load;
 use super::report::{Goal, Row, Section, median};
 use super::server::{Kind, Server, free_port};
 use crate::child::finish;
 
-const LOAD: Load = whole("set", 16, 1_000_000, 0.0, 0.0);
+const LOAD: Load = Load::new("set", 100, 16, Goal::AtLeast(0.0));
 
 /// The table of this part. Each round measures both ways in turn.
 pub(super) fn measure(rounds: usize) -> Result<Vec<Section>, String> {

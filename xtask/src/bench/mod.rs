@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //!
-//! - [`node`]: our node and redis-server: throughput, CPU time for an operation, memory for a key.
+//! - [`node`]: our node, Valkey and Redis: throughput, CPU time for an operation, memory for a key.
 //! - [`encryption`]: the cost of TLS for a node.
 //! - [`service`]: our document service and Hocuspocus.
 //! - [`sheets`]: the cost of a large sheet, and of many sheets, for the service.

@@ -1,7 +1,7 @@
-//! A server for measurements: our node or redis-server. The kernel gives its CPU time and memory.
+//! A server for measurements: our node or another one. The kernel gives its CPU time and memory.
 
 use std::fs;
-use std::io::{BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -9,6 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::repository::built;
+use crate::test::from_conda_forge;
 
 const START_DEADLINE: Duration = Duration::from_secs(20);
 
@@ -16,7 +17,10 @@ const START_DEADLINE: Duration = Duration::from_secs(20);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Ours,
+    /// Debian's redis-server.
     Redis,
+    /// A server from conda-forge: its package, and its version.
+    Other(&'static str, &'static str),
 }
 
 /// A running server with its own folder. When it is dropped, the server ends and the folder is removed.
@@ -40,6 +44,7 @@ impl Server {
         let program = match kind {
             Kind::Ours => built("release").join("rustidocs-node"),
             Kind::Redis => PathBuf::from("redis-server"),
+            Kind::Other(package, version) => from_conda_forge(package, version)?.join(package),
         };
         let child = Command::new(&program)
             .args([
@@ -90,25 +95,26 @@ impl Server {
         pages * rustix::param::page_size() as f64
     }
 
-    /// Sets the keys `key:000000000000`, `key:000000000001` and so on (16 bytes each) to values of 100 bytes.
-    pub(super) fn fill(&self, keys: usize) -> Result<(), String> {
+    /// Runs a command on each of the keys `key:000000000000`, `key:000000000001` and so on (16 bytes each).
+    /// `rest` is what follows the key, as words with spaces between them.
+    pub(super) fn fill(&self, keys: usize, command: &str, rest: &str) -> Result<(), String> {
         const BATCH: usize = 1_000;
-        const REPLY: &[u8] = b"+OK\r\n";
         let failed = |error: std::io::Error| format!("filling port {}: {error}", self.port);
         let stream = TcpStream::connect(self.address()).map_err(failed)?;
-        let mut replies = BufReader::new(stream.try_clone().map_err(failed)?);
+        let mut replies = BufReader::new(stream.try_clone().map_err(failed)?).lines();
         let mut writer = stream;
-        let value = "x".repeat(100);
+        let bulk = |word: &str| format!("${}\r\n{word}\r\n", word.len());
+        let head = format!("*{}\r\n{}", 2 + rest.split(' ').count(), bulk(command));
+        let tail: String = rest.split(' ').map(bulk).collect();
         for start in (0..keys).step_by(BATCH) {
-            let count = BATCH.min(keys - start);
-            let requests: String = (start..start + count)
-                .map(|key| format!("*3\r\n$3\r\nSET\r\n$16\r\nkey:{key:012}\r\n$100\r\n{value}\r\n"))
-                .collect();
+            let batch = start..keys.min(start + BATCH);
+            let requests: String =
+                batch.clone().map(|key| format!("{head}$16\r\nkey:{key:012}\r\n{tail}")).collect();
             writer.write_all(requests.as_bytes()).map_err(failed)?;
-            let mut answer = vec![0; REPLY.len() * count];
-            replies.read_exact(&mut answer).map_err(failed)?;
-            if !answer.chunks(REPLY.len()).all(|reply| reply == REPLY) {
-                return Err(format!("port {} refused a SET", self.port));
+            for reply in replies.by_ref().take(batch.len()) {
+                if reply.map_err(failed)?.starts_with('-') {
+                    return Err(format!("port {} refused a {command}", self.port));
+                }
             }
         }
         Ok(())
