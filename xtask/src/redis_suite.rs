@@ -21,6 +21,11 @@ const SOURCES: &str = "deb-src [signed-by=/usr/share/keyrings/debian-archive-key
 /// Options of the suite. It goes on after a failure, and does not check how Redis lays out its values.
 const OPTIONS: [&str; 3] = ["--durable", "--ignore-encoding", "--ignore-digest"];
 
+/// A test that would wait in vain on our node, and so end its unit. It expects that a script tracks the keys
+/// that it declares. We track those that it reads, as Valkey does. It counts as failed.
+const SKIPPED: [&str; 2] =
+    ["--skiptest", "Tracking only occurs for scripts when a command calls a read-only command"];
+
 /// Longest time for one unit, seconds.
 const UNIT_S_MAX: &str = "900";
 
@@ -40,11 +45,11 @@ pub(crate) fn test(units: &[String]) -> Outcome {
     let (mut our_sum, mut their_sum) = (0, 0);
     println!("{:<28}{:>8}{:>8}{:>8}", "tests that pass", "ours", "redis", "of");
     for unit in &units {
-        let theirs = run(&suite, unit, "redis-server".as_ref(), &["--save", ""])?;
+        let theirs = run(&suite, unit, "redis-server".as_ref(), &["--save", ""], &[])?;
         if theirs.all == 0 {
             continue;
         }
-        let ours = run(&suite, unit, &built("debug").join("rustidocs-node"), &[])?;
+        let ours = run(&suite, unit, &built("debug").join("rustidocs-node"), &[], &SKIPPED)?;
         println!("{unit:<28}{:>8}{:>8}{:>8}", ours.passed, theirs.passed, theirs.all);
         (our_sum, their_sum) = (our_sum + ours.passed, their_sum + theirs.passed);
     }
@@ -107,7 +112,13 @@ struct Count {
 }
 
 /// Runs one unit against a new server.
-fn run(suite: &Path, unit: &str, program: &Path, options: &[&str]) -> Result<Count, String> {
+fn run(
+    suite: &Path,
+    unit: &str,
+    program: &Path,
+    options: &[&str],
+    skipped: &[&str],
+) -> Result<Count, String> {
     let name = format!("{}-{}", program.file_name().unwrap_or_default().display(), unit.replace('/', "-"));
     let (data, logs, port) = (suite.join("data"), suite.join("logs"), free_port()?);
     let _ = fs::remove_dir_all(&data);
@@ -130,6 +141,7 @@ fn run(suite: &Path, unit: &str, program: &Path, options: &[&str]) -> Result<Cou
     tcl.args([UNIT_S_MAX, "tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", &port_text]);
     tcl.args(["--single", unit, "--timeout", TEST_S_MAX])
         .args(OPTIONS)
+        .args(skipped)
         .env("TERM", "dumb")
         .current_dir(suite);
     tcl.stderr(file.try_clone().map_err(failed(&log))?).stdout(file).status().map_err(failed(suite))?;

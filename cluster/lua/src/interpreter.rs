@@ -8,7 +8,7 @@ use rilua::{LuaError, error::chunkid};
 use shared::resp::Protocol;
 
 use crate::compile::compile;
-use crate::library::{self, Globals};
+use crate::library::{self, Globals, json};
 use crate::resp::{COUNTED, Writer};
 use crate::scope::{self, Command, Function, Host, Registered, Run, Scope};
 use crate::values::{self, State, Val, Values, number};
@@ -67,6 +67,7 @@ impl Interpreter {
         state.hook.base_hook_count = heap::TICK_INSTRUCTIONS_MAX;
         let run = Run {
             protocol: Protocol::Resp2,
+            json: json::DEFAULTS,
             command: Command::default(),
             reply: Vec::new(),
             registered: None,
@@ -168,6 +169,7 @@ impl Interpreter {
     ) -> Result<T, (Failure, Option<String>)> {
         let Interpreter { state, globals, run, is_broken } = self;
         (run.protocol, run.compiled, run.stack_start) = (Protocol::Resp2, 0, scope::stack_position());
+        run.json = json::DEFAULTS;
         state.hook.hook_count = state.hook.base_hook_count;
         let bottom = state.top;
         let result =

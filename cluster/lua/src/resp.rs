@@ -47,6 +47,11 @@ pub(crate) fn read(state: &mut State, input: &mut &[u8]) -> Result<Val> {
             }
             return Ok(Val::Table(table));
         }
+        // Scripts do not see attributes, only the reply after them.
+        b'|' => {
+            (0..2 * size()).try_for_each(|_| read(state, input).map(drop))?;
+            return read(state, input);
+        }
         b'%' | b'~' => {
             let table = state.table(0);
             for _ in 0..size() {

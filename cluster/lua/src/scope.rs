@@ -70,10 +70,22 @@ pub struct Registered {
     pub function: Function,
 }
 
+/// The settings of `cjson`.
+#[derive(Clone, Copy)]
+pub(crate) struct JsonSettings {
+    pub(crate) encode_depth: usize,
+    pub(crate) decode_depth: usize,
+    /// NaN and infinities are refused (`off`), or written as they are (`on`) or as `null`.
+    pub(crate) invalid_numbers: &'static str,
+    /// It changes no result in CJSON either. No buffer is kept here.
+    pub(crate) keep_buffer: &'static str,
+}
+
 /// The state of the running script. Its buffers serve the next one again.
 pub(crate) struct Run {
     /// The protocol of `redis.call`, as `redis.setresp` has set it.
     pub(crate) protocol: Protocol,
+    pub(crate) json: JsonSettings,
     pub(crate) command: Command,
     pub(crate) reply: Vec<u8>,
     /// The functions so far, while a library is loaded.

@@ -75,6 +75,8 @@ pub struct Scripts {
     cache: RwLock<Cache>,
     /// Number of scripts that made room for others.
     pub evicted: AtomicU64,
+    /// True if scripts may call DEBUG PROTOCOL.
+    pub may_debug: AtomicBool,
     slow: watch::Sender<Vec<Arc<SlowScript>>>,
     has_slow: AtomicBool,
     /// Held by the slow script that has a thread of its own.

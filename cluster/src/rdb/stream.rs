@@ -69,7 +69,11 @@ pub(super) fn read(input: &mut Input<'_>, layout: Layout) -> Result<Stream, Erro
         stream.set_past(last_id, Some(entries_added), Some(max_deleted_id));
     }
     for _ in 0..input.length()? {
-        if !stream.add_group(&input.string()?, read_group(input, layout)?) {
+        let (name, mut group) = (input.string()?, read_group(input, layout)?);
+        if layout < Layout::WithCounters {
+            group.entries_read = stream.added_up_to(group.last_id);
+        }
+        if !stream.add_group(&name, group) {
             return Err(Error::Damaged("two consumer groups have one name"));
         }
     }

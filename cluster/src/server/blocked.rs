@@ -6,10 +6,7 @@ use shared::rt::time::Instant;
 use shared::slot::Slot;
 
 use super::scripting::slow::Slow;
-use super::session::Session;
-use crate::command::{CommandSpec, flag};
 use crate::commit::KeyWait;
-use crate::node::clients::Paused;
 use crate::proxy::dedicated_request::DedicatedRequest;
 use crate::replication::feed::ReplicaState;
 use crate::slot_migration::import::Offer;
@@ -47,19 +44,4 @@ impl BlockedOn {
             Self::ClientPause(_) | Self::SlotTransfer(..) | Self::SlowScript(_) | Self::OwnThread(_)
         )
     }
-}
-
-/// The time until which CLIENT PAUSE holds back a command, if it does.
-pub(super) fn paused_until(paused: &Paused, spec: &CommandSpec, session: &Session) -> Option<Instant> {
-    let writes = |spec: &CommandSpec| {
-        spec.has(flag::WRITE)
-            || spec.has(flag::SCRIPT) && !spec.has(flag::READ)
-            || matches!(spec.name, "publish" | "spublish" | "pfcount" | "function")
-    };
-    let queue = session.transaction.iter().flat_map(|transaction| &transaction.queue);
-    let exec_writes = spec.name == "exec" && queue.into_iter().any(|(found, _)| writes(found.spec));
-    // These commands always run, so that a pause can be ended.
-    let always = matches!(spec.name, "client" | "shutdown" | "quit" | "replconf");
-    let held = !always && (paused.all || writes(spec) || exec_writes);
-    (held && paused.until > Instant::now()).then_some(paused.until)
 }

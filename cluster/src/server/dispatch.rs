@@ -11,11 +11,12 @@ use shared::rt::time::Instant;
 
 use super::access;
 use super::barrier::{Barrier, ReplyDependencies};
-use super::blocked::{self, BlockedOn};
+use super::blocked::BlockedOn;
 use super::command::cluster::endpoint;
 use super::command::connection::client::redirect_to_primary;
 use super::command::{Found, Handler, SessionContext, table, transaction};
 use super::monitor::{self, Caller};
+use super::pause;
 use super::prefetch::Prefetch;
 use super::scratch::Scratch;
 use super::scripting::slow;
@@ -215,7 +216,7 @@ impl<'b> RequestBatch<'b> {
                     Err(error) => Err(self.refuse(&args, session, error)),
                 }
             }
-            Ok((found, route)) => match self.paused(found, session) {
+            Ok((found, route)) => match self.paused(found, &args, session) {
                 Some(_) if session.never_blocks() => Err(forwarded_session::WOULD_WAIT),
                 Some(until) => return Ran::Blocked(BlockedOn::ClientPause(until)),
                 None => match self.execute(found, &route, args, session, effects, &mut reply) {
@@ -407,8 +408,14 @@ impl<'b> RequestBatch<'b> {
 
     /// The time until which CLIENT PAUSE holds back this command, if it does.
     #[inline]
-    pub(super) fn paused(&self, found: Found, session: &Session) -> Option<Instant> {
-        blocked::paused_until(&self.node.clients.paused()?, found.spec, session)
+    pub(super) fn paused(&self, found: Found, args: &Args<'_>, session: &Session) -> Option<Instant> {
+        pause::paused_until(
+            self.node,
+            &self.node.clients.paused()?,
+            (found.spec, args),
+            session,
+            self.clock.now_ms,
+        )
     }
 
     /// The time until which a request waits, if it is refused only because this primary hands over. It is

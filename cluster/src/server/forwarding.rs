@@ -95,7 +95,7 @@ impl RequestBatch<'_> {
             return if crosses { Err(refusal) } else { self.queue(found, args, session, reply) };
         }
         access::check_forwarded(session, spec)?;
-        if let Some(until) = self.paused(found, session) {
+        if let Some(until) = self.paused(found, args, session) {
             return Ok(Ran::Blocked(BlockedOn::ClientPause(until)));
         }
         match found.handler {

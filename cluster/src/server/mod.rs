@@ -5,7 +5,7 @@
 //! - [`listener`]: accepts connections. [`housekeeping`]: background tasks.
 //! - [`connection`]: one connection: reads, runs, writes. `dispatch`: one request. `forwarding`: requests for
 //!   other nodes. `prefetch`: fetches the memory for later requests. `timing`: command timing. [`blocked`]:
-//!   events that block a client.
+//!   events that block a client. `pause`: the commands that CLIENT PAUSE holds back.
 //! - `barrier`: decides when a reply may leave. `scratch`: buffers that the connections of a worker share.
 //! - `http`: the HTTP port. `invalidation`: removes keys by pattern. `local_client`: their way to the
 //!   commands.
@@ -26,6 +26,7 @@ mod invalidation;
 pub mod listener;
 mod local_client;
 pub mod monitor;
+mod pause;
 mod prefetch;
 mod scratch;
 pub mod scripting;

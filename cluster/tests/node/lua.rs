@@ -61,6 +61,9 @@ return 1 +
 return string.format('%x %08X %u %o %#x %#o %.3d %5.3d|%-5d|%+d % d %05d %.0d%%', -1, -2, -1, -1, 255, 8, 5, -5, 3, 4, 5, -6, 0)
 return string.format('%g %e %.3f %10.4g %-8.2f| %c %q %5s|%.1s %i', 1e20, 12345.678, 2.5, 0.00001234, -1, 65, 'a"b', 'x', 'yz', '7')
 return cjson.encode(cjson.decode('{"a":[1,2.5,null,"\\u00e4/"]}'))
+cjson.encode_max_depth(1) local ok = pcall(cjson.encode, {{}}) return {tostring(ok), cjson.encode_max_depth(1000)}
+cjson.decode_max_depth(1) local ok = pcall(cjson.decode, '[[]]') return {tostring(ok), cjson.decode_max_depth(1000)}
+cjson.encode_invalid_numbers('null') return {cjson.encode({1/0}), cjson.encode_invalid_numbers(true), cjson.encode({-1/0}), cjson.encode_invalid_numbers('off')}
 return {cmsgpack.unpack(cmsgpack.pack(1, 'a', {2, 3}))}
 return {struct.unpack('>I2s', struct.pack('>I2s', 258, 'ab'))}
 return {bit.tohex(bit.bxor(255, 15)), redis.sha1hex(''), string.format('%5.2f', ARGV[1]), tostring(1e100)}
@@ -120,6 +123,55 @@ fn replies_are_those_of_redis() {
             compare(&line.split('|').collect::<Vec<_>>());
         }
     }
+}
+
+#[test]
+fn settings_of_cjson_end_with_their_script() {
+    let server = Server::start(&[]);
+    let mut client = server.connect();
+    for _ in 0..2 {
+        assert_eq!(
+            eval(&mut client, "return cjson.encode_max_depth() + cjson.encode_max_depth(1)", "0"),
+            ":1001"
+        );
+    }
+}
+
+#[test]
+fn samples_of_the_protocol_are_those_of_redis_also_in_scripts() {
+    let (folder, options) = (TempFolder::new("lua-samples"), ["--enable-debug-command", "yes"]);
+    let (server, redis) = (Server::start(&options), Node::redis(folder.path(), &options));
+    let script = "redis.setresp(3) return redis.call('debug', 'protocol', ARGV[1])";
+    assert_starts(&eval(&mut server.connect(), script, "0 null"), "-ERR This Redis command is not allowed");
+    for resp3 in [false, true] {
+        let mut clients = [server.node.port(), redis.port()].map(|port| Raw::connect(port, resp3));
+        for client in &mut clients {
+            assert_eq!(client.say("DEBUG SET-DISABLE-DENY-SCRIPTS 1"), "+OK");
+        }
+        for kind in "string integer double bignum null array attrib verbatim true false".split(' ') {
+            let [ours, redis] = clients.each_mut().map(|client| eval(client, script, &format!("0 {kind}")));
+            assert_eq!(ours, redis, "{kind}");
+        }
+    }
+}
+
+#[test]
+fn a_pause_of_writes_holds_back_only_scripts_that_may_write() {
+    let server = Server::start(&[]);
+    let (mut reader, mut writer) = (server.connect(), server.connect());
+    reader.call(&["FUNCTION", "LOAD", LIBRARY]);
+    assert_eq!(reader.say("CLIENT PAUSE 600000 WRITE"), "+OK");
+    writer.send_line("FCALL add 1 n 1");
+    wait::until("the writer waits", || server.number("clients", "blocked_clients") == 1);
+    let script = "#!lua flags=no-writes\nreturn redis.call('exists', 'n')";
+    assert_eq!(eval(&mut reader, script, "0"), ":0");
+    assert_eq!(
+        reader.say(&format!("EVALSHA {} 0", rustidocs_lua::sha1_hex(script.as_bytes()).escape_ascii())),
+        ":0"
+    );
+    assert_eq!(reader.say("FCALL read 1 n"), reader.say("GET n"));
+    assert_eq!(reader.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(format!("{:?}", writer.read()), ":1");
 }
 
 #[test]

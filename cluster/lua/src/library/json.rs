@@ -1,15 +1,68 @@
-//! `cjson`, with the default settings of Lua CJSON 2.1. Strings are bytes here, and need not be UTF-8.
+//! `cjson`, like Lua CJSON 2.1, with some of its settings. Strings are bytes here, and need not be UTF-8.
 
+use crate::heap;
+use crate::scope::{self, JsonSettings};
 use crate::values::{Functions, Result, State, Table, Val, Values, fail, number};
-use crate::{heap, scope};
 
-pub(super) const FUNCTIONS: Functions = &[("encode", encode), ("decode", decode)];
+pub(super) const FUNCTIONS: Functions = &[
+    ("encode", encode),
+    ("decode", decode),
+    ("encode_max_depth", |state| set_depth(state, |settings| &mut settings.encode_depth)),
+    ("decode_max_depth", |state| set_depth(state, |settings| &mut settings.decode_depth)),
+    ("encode_invalid_numbers", |state| {
+        set_choice(state, &["off", "on", "null"], |settings| &mut settings.invalid_numbers)
+    }),
+    ("encode_keep_buffer", |state| set_choice(state, &["off", "on"], |settings| &mut settings.keep_buffer)),
+];
 
 /// `cjson.null`.
 pub(super) const NULL: Val = Val::LightUserdata(0);
 
 /// Deepest nesting of arrays and objects.
 const DEPTH_MAX: usize = 1_000;
+
+/// The settings with which each script begins.
+pub(crate) const DEFAULTS: JsonSettings = JsonSettings {
+    encode_depth: DEPTH_MAX,
+    decode_depth: DEPTH_MAX,
+    invalid_numbers: "off",
+    keep_buffer: "on",
+};
+
+fn settings() -> JsonSettings {
+    scope::with(|scope| scope.run.json)
+}
+
+/// Sets a depth if there is an argument, and returns it. The stack has no room for more than [`DEPTH_MAX`].
+fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) -> Result<u32> {
+    if !matches!(state.argument(1), Val::Nil) {
+        let depth = state.text(state.argument(1)).and_then(|text| text.parse().ok());
+        let Some(depth @ 1..=DEPTH_MAX) = depth else {
+            return Err(state.arg_error(1, &format!("expected integer between 1 and {DEPTH_MAX}")));
+        };
+        scope::with(|scope| *setting(&mut scope.run.json) = depth);
+    }
+    state.give(number(*setting(&mut settings())))
+}
+
+/// Sets one of some choices if there is an argument, and returns it. Booleans stand for `on` and `off`.
+fn set_choice(
+    state: &mut State,
+    choices: &[&'static str],
+    setting: fn(&mut JsonSettings) -> &mut &'static str,
+) -> Result<u32> {
+    let choice = match state.argument(1) {
+        Val::Nil => Some(*setting(&mut settings())),
+        Val::Bool(is_on) => Some(if is_on { "on" } else { "off" }),
+        word => choices.iter().copied().find(|choice| choice.as_bytes() == state.bytes(word)),
+    };
+    let Some(choice) = choice else { return Err(state.arg_error(1, "invalid option")) };
+    scope::with(|scope| *setting(&mut scope.run.json) = choice);
+    match choice {
+        "on" | "off" => state.give(Val::Bool(choice == "on")),
+        _ => state.give_string(choice),
+    }
+}
 
 fn encode(state: &mut State) -> Result<u32> {
     if state.count() != 1 {
@@ -25,9 +78,12 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
     scope::visit(state)?;
     match value {
         Val::Nil | Val::LightUserdata(0) => out.extend_from_slice(b"null"),
-        Val::Num(number) if !number.is_finite() => {
-            return fail("Cannot serialise number: must not be NaN or Inf");
-        }
+        Val::Num(number) if !number.is_finite() => match settings().invalid_numbers {
+            "on" if number.is_nan() => out.extend_from_slice(b"nan"),
+            "on" => out.extend_from_slice(if number > 0.0 { b"inf" } else { b"-inf" }),
+            "null" => out.extend_from_slice(b"null"),
+            _ => return fail("Cannot serialise number: must not be NaN or Inf"),
+        },
         Val::Num(_) | Val::Bool(_) => out.extend_from_slice(value.to_string().as_bytes()),
         Val::Str(_) => write_string(state.bytes(value), out),
         Val::Table(table) => write_table(state, table, depth + 1, out)?,
@@ -37,7 +93,7 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
 }
 
 fn write_table(state: &mut State, table: Table, depth: usize, out: &mut Vec<u8>) -> Result<()> {
-    if depth > DEPTH_MAX {
+    if depth > settings().encode_depth {
         return fail(format!("Cannot serialise, excessive nesting ({depth})"));
     }
     scope::check(state)?;
@@ -157,7 +213,7 @@ impl Reader<'_> {
 
     fn table(&mut self, state: &mut State, is_object: bool, depth: usize) -> Result<Val> {
         self.at += 1;
-        if depth > DEPTH_MAX {
+        if depth > settings().decode_depth {
             return fail(format!("Found too many nested data structures ({depth}) at character {}", self.at));
         }
         let (table, close) = (state.table(0), if is_object { b'}' } else { b']' });

@@ -6,7 +6,7 @@
 //! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
 
 mod bit;
-mod json;
+pub(crate) mod json;
 mod msgpack;
 mod packing;
 mod patterns;

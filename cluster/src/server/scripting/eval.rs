@@ -39,7 +39,7 @@ pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
         config.cluster_enabled.then(|| context.session.database.stored_request(spec, &args)).flatten();
     let declared = std::iter::once((spec, stored.as_ref().map_or(args, Request::args)));
     // The removal of a key is an effect, for which a script would have to keep its locks.
-    let keeps_expired = is_alone || spec.has(flag::READ) && node.clients.paused().is_some();
+    let keeps_expired = is_alone || node.clients.paused().is_some();
     let mut result = Ok(());
     commit::run_all(node, effects, declared, &route, Clock { keeps_expired, ..context.clock }, |running| {
         result = run(context, running, (found, args), Place { has_room, is_whole_request: true }, reply);
@@ -129,6 +129,19 @@ pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64
     let script = node.scripts.get(args.at(1), now_ms)?;
     let words: Vec<_> = [name, &script.source].into_iter().chain(args.from(2)).collect();
     Some(Request::of(words.into_iter()))
+}
+
+/// Returns true if a request runs a script or function that cannot write: by its command, or by its flags.
+pub fn only_reads(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> bool {
+    let flags = match spec.name {
+        "eval" => header::of_script(args.at(1)).ok().flatten(),
+        "evalsha" => node.scripts.get(args.at(1), now_ms).and_then(|script| script.flags),
+        "fcall" => {
+            with_libraries(node, |all| Ok(all.find(args.at(1)).map(|found| found.flags))).ok().flatten()
+        }
+        _ => return spec.has(flag::READ),
+    };
+    flags.is_some_and(|flags| flags.has(Flags::NO_WRITES))
 }
 
 /// A compiled script or function, with the number of keys of its request.

@@ -1,5 +1,7 @@
 //! The commands that a script calls. Each is checked as that of a client is.
 
+use std::sync::atomic::Ordering;
+
 use rustidocs_lua::Command;
 use shared::resp::Protocol;
 use shared::slot::Slot;
@@ -122,6 +124,9 @@ impl Host<'_, '_, '_> {
 
     /// Returns true if a command on the connection or the node may run inside a script.
     fn may_call(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
+        if spec.name == "debug" && args.is(1, "protocol") {
+            return self.context.node.scripts.may_debug.load(Ordering::Relaxed);
+        }
         let facts = facts::member(spec.name, args).map(|(_, facts)| facts).or(facts::of(spec.name));
         let is_barred = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
             || spec.group == self.request.0.group

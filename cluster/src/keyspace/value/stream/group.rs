@@ -221,7 +221,7 @@ impl Stream {
     }
 
     /// Returns the number of entries that were ever added up to an id. Only the ends of a stream tell it.
-    fn added_up_to(&self, id: StreamId) -> Option<u64> {
+    pub fn added_up_to(&self, id: StreamId) -> Option<u64> {
         if self.entries_added == 0 || id == self.last_id || self.is_empty() && id < self.last_id {
             return Some(self.entries_added);
         }

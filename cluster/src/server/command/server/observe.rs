@@ -28,6 +28,8 @@ const DEBUG: &[Subcommand] = &[
     Subcommand { name: "sleep", arity: 3, handler: sleep, help: &["SLEEP <seconds>", "    Keep this connection waiting for <seconds>; others are served."] },
     Subcommand { name: "set-active-expire", arity: 3, handler: set_active_expire, help: &["SET-ACTIVE-EXPIRE <0|1>", "    With 0, remove expired keys only when a command meets them."] },
     Subcommand { name: "digest-value", arity: -3, handler: digest_value, help: &["DIGEST-VALUE <key> [<key> ...]", "    Show a digest of what each <key> holds: the same on every node that holds the same."] },
+    Subcommand { name: "protocol", arity: 3, handler: protocol, help: &["PROTOCOL <type>", "    Reply with a sample of a type of RESP3, to test a client."] },
+    Subcommand { name: "set-disable-deny-scripts", arity: 3, handler: let_scripts_debug, help: &["SET-DISABLE-DENY-SCRIPTS <0|1>", "    With 1, scripts may call DEBUG PROTOCOL."] },
     Subcommand { name: "object", arity: 3, handler: object, help: &["OBJECT <key>", "    Show low level info about the <key>."] },
 ];
 
@@ -94,9 +96,9 @@ pub fn debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             "ERR DEBUG command not allowed: enable-debug-command, read at the start, says who may use it",
         ));
     }
-    if context.in_transaction() && !args.is(1, "sleep") {
+    if context.in_transaction() && !args.is(1, "sleep") && !args.is(1, "protocol") {
         // Most of the others take locks that the transaction may hold.
-        return Err(CommandError::text("ERR only DEBUG SLEEP can run in a transaction"));
+        return Err(CommandError::text("ERR only DEBUG SLEEP and PROTOCOL can run in a transaction"));
     }
     subcommand::run("debug", DEBUG, context, args, reply)
 }
@@ -121,6 +123,56 @@ fn sleep(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 fn set_active_expire(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     context.node.keyspace.expires_lazily.store(args.int(2)? == 0, Ordering::Relaxed);
     reply.ok();
+    Ok(())
+}
+
+fn let_scripts_debug(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    context.node.scripts.may_debug.store(args.int(2)? != 0, Ordering::Relaxed);
+    reply.ok();
+    Ok(())
+}
+
+/// `DEBUG PROTOCOL type`: the samples are those of Redis, because the tests of clients expect them.
+fn protocol(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    match &args.at(2).to_ascii_lowercase()[..] {
+        b"string" => reply.bulk(b"Hello World"),
+        b"integer" => reply.int(12_345),
+        b"double" => reply.double(3_141.0 / 1_000.0),
+        b"bignum" => {
+            let protocol = reply.protocol();
+            write::big_number(reply.output(), protocol, "1234567999999999999999999999999999999");
+        }
+        b"null" => reply.null(),
+        kind @ (b"array" | b"set") => {
+            if kind == b"set" {
+                reply.set(3)
+            } else {
+                reply.array(3)
+            }
+            (0..3).for_each(|number| reply.int(number));
+        }
+        b"map" => {
+            reply.map(3);
+            for number in 0..3 {
+                reply.int(number);
+                reply.bool(number == 1);
+            }
+        }
+        b"attrib" => {
+            if reply.resp3() {
+                reply.encoded(b"|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n");
+            }
+            reply.bulk(b"Some real reply following the attribute");
+        }
+        b"verbatim" => reply.verbatim("This is a verbatim\nstring"),
+        kind @ (b"true" | b"false") => reply.bool(kind == b"true"),
+        _ => {
+            return Err(CommandError::text(
+                "ERR the types are string, integer, double, bignum, null, array, set, map, attrib, verbatim, true \
+                 and false",
+            ));
+        }
+    }
     Ok(())
 }
 
