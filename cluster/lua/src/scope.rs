@@ -9,8 +9,8 @@ use shared::resp::Protocol;
 use crate::header::Flags;
 use crate::values::{Result, State, Val, Values, fail};
 
-/// Most of the thread's stack that a script may use, bytes. A thread has 2 MiB. The rest is for the callers, and
-/// for recursions that have a small bound of their own.
+/// Most of the thread's stack that a script may use, bytes. A thread has 2 MiB. The rest is for the callers,
+/// and for recursions that have a small bound of their own.
 const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
 
 /// Number of values that Rust code visits between two checks by the host.
@@ -135,8 +135,8 @@ pub(crate) fn stack_position() -> usize {
     std::hint::black_box(&raw const here).addr()
 }
 
-/// Bounds the depth and the time of Rust code that walks a value. Call it for each value. Tables that are shared
-/// make a walk far longer than the value is large, and the size of a stack frame depends on the build.
+/// Bounds the depth and the time of Rust code that walks a value. Call it for each value. Tables that are
+/// shared make a walk far longer than the value is large, and the size of a stack frame depends on the build.
 #[inline]
 pub(crate) fn visit(state: &mut State) -> Result<()> {
     let (visits, start) = with(|scope| {
