@@ -23,6 +23,13 @@ pub(crate) async fn ask(host: &str, words: &[&str]) -> Option<Value> {
     link.ask(words, TIMEOUT).await.ok()
 }
 
+/// Sends one command to a database of a node, on a new connection.
+pub(crate) async fn ask_in(host: &str, database: &str, words: &[&str]) -> Option<Value> {
+    let mut link = Link::open(host, TIMEOUT).await.ok()?;
+    link.ask(&["SELECT", database], TIMEOUT).await.ok()?.into_result().ok()?;
+    link.ask(words, TIMEOUT).await.ok()
+}
+
 /// Sends a command to a node, and returns its reply as text.
 pub(crate) async fn text(host: &str, words: &[&str]) -> Option<String> {
     ask(host, words).await?.as_str().map(str::to_owned)

@@ -10,15 +10,18 @@ use tokio::time::sleep;
 
 use crate::oracle::{Key, Kind};
 use crate::router::{Outcome, Router};
-use crate::trace;
-use crate::world::{Stage, World};
+use crate::world::{DATABASES, Stage, World};
+use crate::{job, trace};
 
 /// Number of clients with a computer of their own.
 pub(crate) const CLIENTS: u64 = 4;
 /// Number of further clients. They share a computer, and ask very late.
 pub(crate) const LATE_CLIENTS: u64 = 24;
-/// Number of keys of a client.
-const KEYS: u64 = 6;
+/// The client that uses another database than 0.
+const SELECTS: u64 = 2;
+/// The keys of a client.
+const KEYS: [Kind; 6] =
+    [Kind::Register, Kind::Counter, Kind::Stream, Kind::Register, Kind::Job, Kind::Stream];
 /// Longest pause of a client between two bursts, milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
 /// The same, while slots of its keys move to another node. A few milliseconds matter then.
@@ -63,20 +66,18 @@ impl Client {
             _ => Relies::Replies,
         };
         let hosts = world.machines.iter().map(|machine| machine.name.clone()).collect();
+        let database = DATABASES[usize::from(number == SELECTS)];
         let greeting = match relies {
+            Relies::Waitaof if number == SELECTS => vec!["SELECT", database],
             Relies::Waitaof | Relies::LateWaitaof => vec![],
             Relies::Replies => vec!["CLIENT", "CONSISTENCY", "QUORUM"],
         };
         let mut keys = Vec::new();
-        let own = if relies == Relies::LateWaitaof { 1 } else { KEYS };
-        for index in 0..own {
-            let kind = match relies {
-                // A stream shows each lost entry, whatever is written later.
-                Relies::LateWaitaof => Kind::Stream,
-                _ => [Kind::Register, Kind::Counter, Kind::Stream][index as usize % 3],
-            };
-            let key =
-                Key::new(format!("{kind:?}-{number}-{index}-{}", rng.below(1_000)).to_lowercase(), kind);
+        // A stream shows each lost entry, whatever is written later.
+        let kinds = if relies == Relies::LateWaitaof { &[Kind::Stream][..] } else { &KEYS };
+        for (index, &kind) in kinds.iter().enumerate() {
+            let name = format!("{kind:?}-{number}-{index}-{}", rng.below(1_000)).to_lowercase();
+            let key = Key::new(name, database, kind);
             keys.push(key.name.clone());
             world.oracle.borrow_mut().keys.insert(key.name.clone(), key);
         }
@@ -154,10 +155,15 @@ impl Client {
             (key.sent, key.slot)
         })?;
         let number = write.to_string();
+        let script;
         let words = match kind {
             Kind::Register => vec!["SET", name, &number],
             Kind::Counter => vec!["INCR", name],
             Kind::Stream => vec!["XADD", name, "*", "n", &number],
+            Kind::Job => {
+                script = job::request(name, &number);
+                script.iter().map(String::as_str).collect()
+            }
         };
         self.world.count("sent");
         match self.router.ask(slot, &words).await {

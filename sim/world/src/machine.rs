@@ -87,6 +87,7 @@ fn settings() -> Result<Settings, String> {
         ("appendonly", "yes"),
         ("protected-mode", "no"),
         ("cluster-enabled", "yes"),
+        ("cluster-databases", "2"),
         ("cluster-node-timeout", NODE_TIMEOUT_MS),
         ("repl-timeout", REPL_TIMEOUT_S),
         ("repl-digest-period", DIGEST_PERIOD_S),

@@ -19,6 +19,7 @@
 //! - [`form`]: forms a cluster of six nodes, and waits until it is whole again.
 //! - [`link`]: a client's connection. [`router`]: finds the right node. [`moving`]: moves a slot key by key.
 //! - [`load`]: the clients. [`oracle`]: their knowledge of each write.
+//! - [`job`]: their Lua script. [`globals`]: a client that adds users and functions.
 //! - [`service`]: the document service. [`desk`]: a person at a window. [`authors`]: the words that people
 //!   type. [`script`]: a program that edits their text with `SET`.
 //! - [`invariants`]: rules that must hold, each in its own file.
@@ -28,7 +29,9 @@ mod authors;
 mod desk;
 mod faults;
 mod form;
+mod globals;
 mod invariants;
+mod job;
 mod link;
 mod load;
 mod machine;

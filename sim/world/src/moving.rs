@@ -9,13 +9,12 @@ use shared::resp::value::Value;
 use shared::slot::Slot;
 use tokio::time::sleep;
 
-use crate::form::{ask, text, told};
-use crate::world::{PORT, Stage, World};
+use crate::form::{ask, ask_in, text, told};
+use crate::trace;
+use crate::world::{DATABASES, PORT, Stage, World};
 
 /// Pause of an administrator between two commands. It is long enough for a fault to happen.
 const REST: Duration = Duration::from_millis(100);
-/// Number of keys that one command moves.
-const KEYS_AT_ONCE: &str = "1";
 /// Timeout of a node for the other node, milliseconds.
 const MIGRATE_MS: &str = "1000";
 /// Most commands for one move. With more keys than this, the move is given up.
@@ -66,10 +65,8 @@ async fn end(world: &Rc<World>, key: &str) -> bool {
         if number == owner || !role.contains("role:master") {
             continue;
         }
-        match ask(&machine.name, &["CLUSTER", "GETKEYSINSLOT", &slot, "1"]).await {
-            Some(Value::Array(keys)) => others.push((number, !keys.is_empty())),
-            _ => return false,
-        }
+        let Some(keys) = first_keys(&machine.name, &slot).await else { return false };
+        others.push((number, !keys.is_empty()));
     }
     let holder = others.iter().find(|(_, holds)| *holds).map(|(number, _)| *number);
     if let Some(holder) = holder {
@@ -102,21 +99,28 @@ async fn go(world: &Rc<World>, key: &str, to: usize, may_go_on: impl Fn() -> boo
         if !may_go_on() {
             return false;
         }
-        let keys = ask(source, &["CLUSTER", "GETKEYSINSLOT", &slot, KEYS_AT_ONCE]).await;
-        let Some(Value::Array(keys)) = keys else { return false };
-        let keys: Vec<&str> = keys.iter().filter_map(Value::as_str).collect();
-        if keys.is_empty() {
-            break;
-        }
-        let mut words = vec!["MIGRATE", &ip, &port, "", "0", MIGRATE_MS, "REPLACE", "KEYS"];
-        words.extend(keys);
-        if !told(source, &words).await {
+        let Some(keys) = first_keys(source, &slot).await else { return false };
+        let Some((database, key)) = keys.first() else { break };
+        let words = ["MIGRATE", &ip, &port, "", database, MIGRATE_MS, "REPLACE", "KEYS", key];
+        let answer = ask_in(source, database, &words).await;
+        trace::line("admin", format_args!("{source}: {words:?}: {answer:?}"));
+        if !matches!(answer, Some(Value::Simple(_))) {
             return false;
         }
     }
     // The new owner learns of it first. Otherwise the slot would have no owner for a moment.
     let node = ["CLUSTER", "SETSLOT", &slot, "NODE", &target_id];
     told(target, &node).await && told(source, &node).await
+}
+
+/// The first key of a slot in each database of a node that has one, with that database.
+async fn first_keys(host: &str, slot: &str) -> Option<Vec<(&'static str, String)>> {
+    let mut first = Vec::new();
+    for database in DATABASES {
+        let keys = ask_in(host, database, &["CLUSTER", "GETKEYSINSLOT", slot, "1"]).await?;
+        first.extend(keys.elements()?.iter().filter_map(Value::as_str).map(|key| (database, key.to_owned())));
+    }
+    Some(first)
 }
 
 /// The node that serves the slot of a key, according to the nodes.

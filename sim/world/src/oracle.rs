@@ -16,12 +16,15 @@ pub(crate) enum Kind {
     Counter,
     /// `XADD key * n n`, with rising numbers.
     Stream,
+    /// A stream that a script writes, together with other keys ([`crate::job`]).
+    Job,
 }
 
 /// A key and its writes, numbered from 1.
 #[derive(Debug, Clone)]
 pub(crate) struct Key {
     pub(crate) name: String,
+    pub(crate) database: &'static str,
     pub(crate) slot: Slot,
     pub(crate) kind: Kind,
     /// Number of the last write that was sent.
@@ -35,10 +38,10 @@ pub(crate) struct Key {
 }
 
 impl Key {
-    pub(crate) fn new(name: String, kind: Kind) -> Key {
+    pub(crate) fn new(name: String, database: &'static str, kind: Kind) -> Key {
         let slot = Slot::of_key(name.as_bytes());
         let (answered, saved, unknown) = Default::default();
-        Key { name, slot, kind, sent: 0, answered, saved, unknown }
+        Key { name, database, slot, kind, sent: 0, answered, saved, unknown }
     }
 
     /// The last write that must never be lost, or 0 if there is none.
@@ -59,4 +62,6 @@ impl Key {
 #[derive(Debug, Default)]
 pub(crate) struct Oracle {
     pub(crate) keys: BTreeMap<String, Key>,
+    /// The shard and the name of each user and function that must never be lost.
+    pub(crate) globals: Vec<(usize, String)>,
 }

@@ -12,7 +12,7 @@ use crate::load::number;
 use crate::oracle::{Key, Kind};
 use crate::router::{Outcome, Router};
 use crate::trace;
-use crate::world::{Stage, World};
+use crate::world::{DATABASES, Stage, World};
 
 /// Number of readers. They share a computer.
 pub(crate) const READERS: u64 = 3;
@@ -41,7 +41,8 @@ impl Reader {
         }
         let registers: Vec<Key> = {
             let oracle = self.world.oracle.borrow();
-            oracle.keys.values().filter(|key| key.kind == Kind::Register).cloned().collect()
+            let keys = oracle.keys.values().filter(|key| key.database == DATABASES[0]);
+            keys.filter(|key| key.kind == Kind::Register).cloned().collect()
         };
         while self.world.stage.get() == Stage::Load {
             let register = &registers[self.rng.below(registers.len() as u64) as usize];

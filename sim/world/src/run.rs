@@ -16,7 +16,7 @@ use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{READERS, Reader};
 use crate::script::Script;
 use crate::world::{NODES, Stage, World};
-use crate::{desk, form, invariants, machine, moving, service, trace};
+use crate::{desk, form, globals, invariants, machine, moving, service, trace};
 
 /// The wall clock at the start of a run, Unix seconds.
 const EPOCH_S: u64 = 1_700_000_000;
@@ -152,6 +152,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     let readers: Vec<Reader> = (0..READERS).map(|number| Reader::new(Rc::clone(world), number)).collect();
     at_one_computer(&mut sim, "readers", readers.into_iter().map(Reader::run).collect());
     at_one_computer(&mut sim, "script", vec![Script::new(Rc::clone(world)).run()]);
+    at_one_computer(&mut sim, "globals", vec![globals::run(Rc::clone(world))]);
     let whole = Rc::clone(world);
     sim.client("admin", async move { administrate(whole).await.map_err(Into::into) });
     drive(world, &mut sim)
@@ -174,7 +175,7 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
     let others = world.services.iter().chain(world.desks.iter().map(|desk| &desk.computer));
     let clients = (0..CLIENTS)
         .map(|number| format!("c{number}"))
-        .chain(["late", "readers", "script"].map(str::to_owned));
+        .chain(["late", "readers", "script", "globals"].map(str::to_owned));
     let names: Vec<String> = machines.chain(clients).chain(others.map(|other| other.name.clone())).collect();
     let mut faults: Option<Faults> = None;
     loop {

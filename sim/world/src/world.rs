@@ -24,6 +24,9 @@ pub(crate) const PRIMARIES: usize = 3;
 /// Port of the nodes.
 pub(crate) const PORT: u16 = 6379;
 
+/// The databases that have keys.
+pub(crate) const DATABASES: [&str; 2] = ["0", "1"];
+
 /// Number of document services.
 pub(crate) const SERVICES: usize = 2;
 /// Number of people who edit.

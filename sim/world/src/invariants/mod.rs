@@ -25,10 +25,12 @@ pub(crate) mod saved;
 
 use std::rc::Rc;
 
+use crate::globals;
 use crate::world::World;
 
 /// Checks the invariants that must hold after all repairs.
 pub(crate) async fn check(world: &Rc<World>) {
     saved::check(world).await;
+    globals::check(world).await;
     prefix::check(world).await;
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use shared::resp::value::Value;
 
+use crate::job;
 use crate::link::Link;
 use crate::load::number;
 use crate::oracle::{Key, Kind};
@@ -26,11 +27,20 @@ pub(crate) async fn check(world: &Rc<World>) {
         for (key, found) in keys.iter().zip(&mut found) {
             let words = match key.kind {
                 Kind::Register | Kind::Counter => vec!["GET", &key.name],
-                Kind::Stream => vec!["XRANGE", &key.name, "-", "+"],
+                Kind::Stream | Kind::Job => vec!["XRANGE", &key.name, "-", "+"],
             };
+            let _selected = link.ask(&["SELECT", key.database], TIMEOUT).await;
             match link.ask(&words, TIMEOUT).await {
                 Ok(Value::Error(error)) if error.code() == "MOVED" => {}
-                Ok(value) => found.push((machine.name.clone(), value)),
+                Ok(value) => {
+                    if let Some(writes) = entries(&value).filter(|_| key.kind == Kind::Job) {
+                        world.count_more("scripts checked", writes.len() as u64);
+                        if let Err(why) = job::check(&mut link, &key.name, writes).await {
+                            world.fault(format!("{}: {why}", machine.name));
+                        }
+                    }
+                    found.push((machine.name.clone(), value));
+                }
                 Err(_) => return world.fault(format!("{} does not answer", machine.name)),
             }
         }
@@ -52,7 +62,7 @@ fn check_key(key: &Key, value: &Value) -> Result<(), String> {
     match key.kind {
         Kind::Register => check_register(key, key.last_saved(), number(value)),
         Kind::Counter => check_counter(key, number(value)),
-        Kind::Stream => check_stream(key, value),
+        Kind::Stream | Kind::Job => check_stream(key, value),
     }
 }
 
@@ -79,13 +89,15 @@ fn check_counter(key: &Key, value: Option<u64>) -> Result<(), String> {
     }
 }
 
+/// The numbers in a reply to `XRANGE`.
+fn entries(value: &Value) -> Option<Vec<u64>> {
+    value.elements()?.iter().map(|entry| number(entry.elements()?.get(1)?.elements()?.get(1)?)).collect()
+}
+
 /// Checks a stream. It has every saved entry once, and no entry that was not sent. Answered entries are in
 /// order.
 fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
-    let entries = value.elements().ok_or_else(|| format!("{} is no stream: {value:?}", key.name))?;
-    let numbers: Option<Vec<u64>> =
-        entries.iter().map(|entry| number(entry.elements()?.get(1)?.elements()?.get(1)?)).collect();
-    let numbers = numbers.ok_or_else(|| format!("{} has strange entries", key.name))?;
+    let numbers = entries(value).ok_or_else(|| format!("{} is no stream of numbers: {value:?}", key.name))?;
     let held: BTreeSet<u64> = numbers.iter().copied().collect();
     if held.len() != numbers.len() {
         return Err(format!("{} has an entry twice: {numbers:?}", key.name));

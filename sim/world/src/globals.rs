@@ -1,0 +1,66 @@
+//! A client that adds users and libraries of functions. They belong to a shard, and to none of its slots.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use shared::resp::value::Value;
+use shared::rt::rng::Rng;
+use tokio::time::sleep;
+
+use crate::form::ask;
+use crate::link::Link;
+use crate::trace;
+use crate::world::{NODES, PRIMARIES, Stage, World};
+
+const TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Longest pause between two changes, milliseconds.
+const PAUSE_MS_MAX: u64 = 600;
+
+/// Adds users and libraries on any node until the load ends. Replicas refuse them.
+pub(crate) async fn run(world: Rc<World>) {
+    let mut rng = Rng::from_seed(world.seed.rotate_left(32));
+    while world.stage.get() < Stage::Load {
+        sleep(Duration::from_millis(20)).await;
+    }
+    let mut sent = 0;
+    while world.stage.get() == Stage::Load {
+        sent += 1;
+        let (node, name) = (rng.below(NODES as u64) as usize, format!("global{sent}"));
+        let is_saved = add(&world.machines[node].name, &name).await == Some(true);
+        trace::line("globals", format_args!("{name} on {} saved: {is_saved}", world.machines[node].name));
+        if is_saved {
+            world.count("globals saved");
+            world.oracle.borrow_mut().globals.push((node % PRIMARIES, name));
+        }
+        sleep(Duration::from_millis(rng.below(PAUSE_MS_MAX))).await;
+    }
+}
+
+/// Adds a user and a function with this name. Returns true if both are saved.
+async fn add(host: &str, name: &str) -> Option<bool> {
+    let library = format!(
+        "#!lua name={name}\nredis.register_function{{function_name = '{name}', \
+         callback = function() return 'OK' end, flags = {{'no-writes'}}}}"
+    );
+    let mut link = Link::open(host, TIMEOUT).await.ok()?;
+    for words in [&["ACL", "SETUSER", name, "on", ">secret"][..], &["FUNCTION", "LOAD", &library]] {
+        link.ask(words, TIMEOUT).await.ok()?.into_result().ok()?;
+    }
+    let counts = link.ask(&["WAITAOF", "1", "1", "1000"], TIMEOUT).await.ok()?;
+    Some(counts.elements()?.first()?.as_int()? == 1)
+}
+
+/// Checks that each saved user can log in, and each saved function runs, on both nodes of its shard.
+pub(crate) async fn check(world: &Rc<World>) {
+    let saved = world.oracle.borrow().globals.clone();
+    for (node, machine) in world.machines.iter().enumerate() {
+        for (_, name) in saved.iter().filter(|(shard, _)| *shard == node % PRIMARIES) {
+            for words in [["AUTH", name, "secret"], ["FCALL_RO", name, "0"]] {
+                let answer = ask(&machine.name, &words).await;
+                if answer.as_ref().and_then(Value::as_str) != Some("OK") {
+                    world.fault(format!("{}: {name} was saved, but {words:?} gets {answer:?}", machine.name));
+                }
+            }
+        }
+    }
+}

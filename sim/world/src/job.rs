@@ -1,0 +1,83 @@
+//! A script that writes to five keys at once, with the commands of several families. The first key is a
+//! stream that tells which runs of the script count. The others must agree with it, or a run was torn.
+
+use std::time::Duration;
+
+use shared::resp::value::Value;
+
+use crate::link::Link;
+use crate::load::number;
+
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The script. Entries with odd numbers stay pending. Brief fields expire during the run: the digests check
+/// that replicas lose them too.
+const SOURCE: &str = "
+    local stream, hash, counter, places, sorted = unpack(KEYS)
+    local n = tonumber(ARGV[1])
+    local id = redis.call('XADD', stream, '*', 'n', n)
+    redis.pcall('XGROUP', 'CREATE', stream, 'group', '0')
+    redis.call('XREADGROUP', 'GROUP', 'group', 'reader' .. n % 3, 'STREAMS', stream, '>')
+    if n % 2 == 0 then
+        redis.call('XACK', stream, 'group', id)
+        redis.call('XAUTOCLAIM', stream, 'group', 'claimer', 100, '0', 'COUNT', 2)
+    end
+    redis.call('HSETEX', hash, 'EX', 1000000, 'FIELDS', 1, n, n)
+    redis.call('HSETEX', hash, 'PX', 300, 'FIELDS', 1, 'brief' .. n, n)
+    redis.call('PFADD', counter, n)
+    redis.call('GEOADD', places, n % 180, n % 80, n)
+    return redis.call('SORT', places, 'STORE', sorted)";
+
+/// The keys beside a stream, in its slot.
+fn companions(stream: &str) -> [String; 4] {
+    ["hash", "counter", "places", "sorted"].map(|name| format!("{{{stream}}}{name}"))
+}
+
+/// The request that runs the script for the write with this number.
+pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
+    let first = ["EVAL", SOURCE, "5", stream].map(str::to_owned);
+    first.into_iter().chain(companions(stream)).chain([write.to_owned()]).collect()
+}
+
+/// Checks that a node has all effects of these writes, and no others.
+///
+/// # Errors
+/// The first key that disagrees.
+pub(crate) async fn check(link: &mut Link, stream: &str, mut writes: Vec<u64>) -> Result<(), String> {
+    writes.sort_unstable();
+    let [hash, counter, places, sorted] = companions(stream);
+    let mut ask = async |words: &[&str]| match link.ask(words, TIMEOUT).await {
+        Ok(Value::Error(error)) => Err(format!("{words:?} is refused: {error}")),
+        answer => answer.map_err(|_| format!("{words:?} is not answered")),
+    };
+    for words in [&["HKEYS", &hash][..], &["ZRANGE", &places, "0", "-1"], &["LRANGE", &sorted, "0", "-1"]] {
+        let mut held = numbers(&ask(words).await?);
+        if words[1] != sorted {
+            held.sort_unstable();
+        }
+        if held != writes {
+            return Err(format!("{} has {held:?}, but its stream has {writes:?}", words[1]));
+        }
+    }
+    // A HyperLogLog only estimates.
+    let (count, counted) = (writes.len() as u64, number(&ask(&["PFCOUNT", &counter]).await?));
+    if counted.is_none_or(|counted| counted.abs_diff(count) > count.div_ceil(10)) {
+        return Err(format!("{counter} counts {counted:?}, but its stream has {count} entries"));
+    }
+    let Some(last) = writes.last() else { return Ok(()) };
+    let left = numbers(&ask(&["HTTL", &hash, "FIELDS", "1", &last.to_string()]).await?);
+    if left.is_empty() {
+        return Err(format!("field {last} of {hash} has lost its deadline"));
+    }
+    let odd = writes.iter().filter(|write| *write % 2 == 1).count() as u64;
+    let pending = ask(&["XPENDING", stream, "group"]).await?;
+    if pending.elements().and_then(|summary| number(summary.first()?)) != Some(odd) {
+        return Err(format!("{stream} should have {odd} pending entries: {pending:?}"));
+    }
+    Ok(())
+}
+
+/// The elements of a reply that are numbers from 0 on.
+fn numbers(value: &Value) -> Vec<u64> {
+    value.elements().unwrap_or_default().iter().filter_map(number).collect()
+}
