@@ -39,6 +39,8 @@ pub struct Log {
     saved_s: AtomicU64,
     /// Locks of [`Log::intake`], one for each range.
     intake: [Mutex<()>; RANGES],
+    /// The offset at which the log ended before [`Log::taking`], while that runs. Otherwise `u64::MAX`.
+    applied_up_to: AtomicU64,
 }
 
 impl Log {
@@ -62,6 +64,7 @@ impl Log {
             rewrites: AtomicU64::new(0),
             saved_s: AtomicU64::new(time::now_ms() / 1_000),
             intake: Default::default(),
+            applied_up_to: AtomicU64::new(u64::MAX),
         };
         if !config.appendonly {
             return Ok(log);
@@ -237,6 +240,21 @@ impl Log {
     /// applied, or neither. It is taken before the lock of any partition.
     pub fn intake(&self, range: usize) -> MutexGuard<'_, ()> {
         self.intake[range].lock()
+    }
+
+    /// Returns the replication offset: the sum of the offsets at which the logs of all ranges end. Records of
+    /// a primary count only when their effects are in the keys.
+    pub fn offset(&self) -> u64 {
+        let ends = self.store().map_or(0, |store| store.ends().iter().sum());
+        ends.min(self.applied_up_to.load(Ordering::SeqCst))
+    }
+
+    /// Runs `take`, which appends records of a primary and then applies them. The offset stays meanwhile.
+    pub fn taking<T>(&self, take: impl FnOnce() -> T) -> T {
+        self.applied_up_to.store(self.offset(), Ordering::SeqCst);
+        let taken = take();
+        self.applied_up_to.store(u64::MAX, Ordering::SeqCst);
+        taken
     }
 
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {

@@ -257,9 +257,11 @@ impl<'i> Intake<'i> {
     ) -> Result<(), IntakeError> {
         let (node, ranges) = (self.node, (0..RANGES).filter(|range| runs.iter().any(|run| run.0 == *range)));
         let intakes: Vec<_> = ranges.clone().map(|range| node.log.intake(range)).collect();
-        let effects = self.store.append_records(runs)?;
-        appended();
-        let applied = self.apply(effects, locking)?;
+        let applied = node.log.taking(|| {
+            let effects = self.store.append_records(runs)?;
+            appended();
+            self.apply(effects, locking)
+        })?;
         drop(intakes);
         if applied.backpressure {
             // The disk is slower than the link. The replica reads no more until the disk has caught up.

@@ -30,6 +30,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("auto-aof-rewrite-percentage", "tests/node/settings.rs"),
     ("availability-zone", "tests/node/info.rs"),
     ("bind", "tests/node/replication.rs"),
+    ("busy-reply-threshold", "tests/node/lua.rs"),
     ("client-output-buffer-limit", "tests/node/clients.rs"),
     ("client-query-buffer-limit", "tests/node/bad_input.rs"),
     ("cluster-allow-pubsubshard-when-down", "src/commit/route.rs"),

@@ -208,11 +208,10 @@ fn primary(node: &Node, ordered: Source) -> Source {
     node.my_primary().unwrap_or(ordered)
 }
 
-/// Returns the replication offset: the sum of the offsets at which the logs of all ranges end. A node that
-/// follows a Redis or Valkey has the offset of that server.
+/// Returns the replication offset. A node that follows a Redis or Valkey has the offset of that server.
 fn offset(node: &Node) -> u64 {
     let foreign = node.replication.link.lock().foreign.as_ref().map(|link| link.offset);
-    foreign.unwrap_or_else(|| node.log.store().map_or(0, |store| store.ends().iter().sum()))
+    foreign.unwrap_or_else(|| node.log.offset())
 }
 
 /// Returns the lines for INFO.
