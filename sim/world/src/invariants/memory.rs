@@ -20,8 +20,8 @@ const LOOK: Duration = Duration::from_millis(100);
 /// Most entries that a process may keep at rest. Amounts that are not in this table belong to nodes. There
 /// may be one for each node.
 const AT_REST: [(&str, usize); 20] = [
-    // A node never learns that a client is gone if its power failed, or if it hung up during a partition: there
-    // is no TCP keepalive here. So each of the about 40 clients may have a second connection.
+    // A node never learns that a client is gone if its power failed, or if it hung up during a partition:
+    // there is no TCP keepalive here. So each of the about 40 clients may have a second connection.
     ("clients", 80),
     ("blocked clients", 0),
     ("bytes to a subscriber", 0),
