@@ -50,8 +50,7 @@ pub(super) fn is_shown_late(found: Found) -> bool {
 #[cold]
 fn show(node: &Node, session: &Session, found: Found, args: &Args<'_>, caller: Caller) {
     // As in Redis, commands of administrators are not shown.
-    let member = facts::member(found.spec.name, args).map(|(_, facts)| facts);
-    if member.or(facts::of(found.spec.name)).is_some_and(|facts| facts.flags.contains(&"admin")) {
+    if facts::has_flag(found.spec.name, args, "admin") {
         return;
     }
     let origin = match (caller, session.client.unix_socket.get()) {

@@ -127,11 +127,10 @@ impl Host<'_, '_, '_> {
         if spec.name == "debug" && args.is(1, "protocol") {
             return self.context.node.scripts.may_debug.load(Ordering::Relaxed);
         }
-        let facts = facts::member(spec.name, args).map(|(_, facts)| facts).or(facts::of(spec.name));
         let is_barred = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
             || spec.group == self.request.0.group
             || spec.has(flag::LOCKS) && self.running.holds_locks();
-        !is_barred && facts.is_some_and(|facts| !facts.flags.contains(&"noscript"))
+        !is_barred && !facts::has_flag(spec.name, args, "noscript")
     }
 
     /// Returns the route of a command, if the locks of the script can cover it.

@@ -156,11 +156,8 @@ pub fn holds_back(
     config: &Config,
     (spec, args): (&CommandSpec, &Args<'_>),
 ) -> Result<Option<Instant>, CommandError> {
-    let facts = facts::member(spec.name, args).map(|(_, facts)| facts).or(facts::of(spec.name));
     // A replica must be able to connect, or the writes of the script would have no copy.
-    let is_allowed =
-        spec.name == "replconf" || facts.is_some_and(|facts| facts.flags.contains(&"allow_busy"));
-    if is_allowed {
+    if spec.name == "replconf" || facts::has_flag(spec.name, args, "allow_busy") {
         return Ok(None);
     }
     // The script may have ended since the batch began. The request then runs in a new batch.

@@ -94,6 +94,12 @@ pub fn member(name: &str, args: &Args<'_>) -> Option<(usize, &'static Facts)> {
     members(name).enumerate().find(|(_, facts)| args.is(1, &facts.name[name.len() + 1..]))
 }
 
+/// Returns true if the subcommand of a request, or else its command, has this flag of COMMAND.
+pub fn has_flag(name: &str, args: &Args<'_>, flag: &str) -> bool {
+    let facts = member(name, args).map(|(_, facts)| facts).or_else(|| of(name));
+    facts.is_some_and(|facts| facts.flags.contains(&flag))
+}
+
 impl Facts {
     /// Returns true if the command is in this ACL category. The name has no `@` and may be in upper or lower
     /// case.
