@@ -177,22 +177,13 @@ fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
 ///
 /// The files seem newer, but that may be the time at which they were copied.
 fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
-    let written_s = |path: &Path| {
-        Some(fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
-    };
-    let taken_s = || {
-        let mut head = Vec::new();
-        fs::File::open(snapshot).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
-        let mut reader = Reader::open(&head, 0).ok()?;
-        while reader.advance() == Ok(true) {}
-        Some(reader.snapshot.taken_s)
-    };
-    let taken_s = taken_s();
+    let taken_s = taken_s(snapshot);
     if files.iter().all(|path| written_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
         return Ok(true);
     }
-    let writing_s = SAVE_S_MIN + fs::metadata(snapshot).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
-    if taken_s.is_some_and(|taken_s| written_s(snapshot) > Some(taken_s.saturating_add(writing_s))) {
+    // A copy right after a shutdown shows only in the base of the append-only files, which is older. A file
+    // that is alone gets later commands behind its snapshot, so its time tells nothing.
+    if is_copy(snapshot) || matches!(files, [base, _, ..] if is_copy(base)) {
         return Err(about(snapshot)(
             "there are append-only files too, and a copy has changed their times. If the old server had \
              `appendonly yes`, move this file away. If not, move the append-only files away",
@@ -200,6 +191,26 @@ fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
     }
     tracing::warn!(file = %snapshot.display(), "this is not imported: the append-only files are newer");
     Ok(false)
+}
+
+/// Returns true if the file of a snapshot was written long after that was taken.
+fn is_copy(path: &Path) -> bool {
+    let writing_s = SAVE_S_MIN + fs::metadata(path).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
+    taken_s(path).is_some_and(|taken_s| written_s(path) > Some(taken_s.saturating_add(writing_s)))
+}
+
+/// Returns the time of the last write to a file, Unix seconds.
+fn written_s(path: &Path) -> Option<u64> {
+    Some(fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
+}
+
+/// Returns the time at which the snapshot in a file was taken, Unix seconds.
+fn taken_s(path: &Path) -> Option<u64> {
+    let mut head = Vec::new();
+    fs::File::open(path).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    let mut reader = Reader::open(&head, 0).ok()?;
+    while reader.advance() == Ok(true) {}
+    Some(reader.snapshot.taken_s)
 }
 
 /// Returns the append-only files in their order: those of the manifest, or the single one of Redis 6.

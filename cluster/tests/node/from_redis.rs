@@ -113,14 +113,23 @@ fn an_interrupted_import_begins_again_and_other_files_are_not_mixed_in() {
 
 #[test]
 fn a_copy_that_hides_which_files_are_newer_is_refused() {
-    let (folder, source) = (TempFolder::new("redis"), Server::start(&[]));
-    fs::write(folder.path().join("appendonly.aof"), "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n").unwrap();
-    snapshot(source.node.port(), folder.path());
-    let copied = std::time::SystemTime::now() + std::time::Duration::from_secs(600);
-    for name in ["dump.rdb", "appendonly.aof"] {
-        fs::File::open(folder.path().join(name)).unwrap().set_modified(copied).unwrap();
+    let source = Server::start(&[]);
+    // A late copy shows in the snapshot. One right after the shutdown shows only in the older base.
+    for late in ["dump.rdb", "appendonlydir/base.rdb"] {
+        let folder = TempFolder::new("redis");
+        let (dir, log) = (folder.path(), folder.path().join("appendonlydir"));
+        snapshot(source.node.port(), dir);
+        fs::create_dir(&log).unwrap();
+        fs::copy(dir.join("dump.rdb"), log.join("base.rdb")).unwrap();
+        fs::write(log.join("incr.aof"), "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n").unwrap();
+        fs::write(log.join("appendonly.aof.manifest"), "file base.rdb type b\nfile incr.aof type i\n")
+            .unwrap();
+        let copied = std::time::SystemTime::now() + std::time::Duration::from_secs(600);
+        for path in [dir.join(late), log.join("incr.aof")] {
+            fs::File::open(path).unwrap().set_modified(copied).unwrap();
+        }
+        refuses(dir, &[], &["dump.rdb", "a copy has changed their times"]);
     }
-    refuses(folder.path(), &[], &["dump.rdb", "a copy has changed their times"]);
 }
 
 #[test]
