@@ -275,6 +275,25 @@ fn a_slow_script_writes_once_and_sees_no_other_writer() {
 }
 
 #[test]
+fn a_slow_script_that_has_written_or_published_does_not_run_again() {
+    let server = Server::start(&["--busy-reply-threshold", "1"]);
+    let (mut runner, mut listener) = (server.connect(), server.connect());
+    listener.say("SUBSCRIBE channel");
+    let slow = "redis.call(unpack(ARGV))
+        local function now() local time = redis.call('time') return time[1] + time[2] / 1e6 end
+        local began = now()
+        while now() < began + 0.05 do end";
+    eval(&mut runner, slow, "0 incr runs");
+    eval(&mut runner, slow, "0 publish channel first");
+    runner.say("PUBLISH channel last");
+    assert_eq!(runner.say("GET runs"), "$1");
+    assert_eq!(
+        [listener.read(), listener.read()].map(|mut push| push.items.remove(2).text),
+        [&b"first"[..], b"last"]
+    );
+}
+
+#[test]
 fn a_script_has_only_the_rights_and_the_cache_of_its_client() {
     let server = Server::start(&[]);
     let (mut admin, mut guest) = (server.connect(), Raw::connect(server.node.port(), true));

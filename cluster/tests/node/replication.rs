@@ -155,6 +155,24 @@ fn who_was_away_gets_what_it_missed_and_of_ranges_the_log_forgot_only_those() {
 }
 
 #[test]
+fn the_offset_of_a_replica_counts_only_what_is_in_its_keys() {
+    let primary = primary();
+    let replica = replica_of(&primary);
+    in_sync(&primary, &replica);
+    let (mut writer, mut reader) = (primary.connect(), replica.connect());
+    let process = replica.node.process().unwrap();
+    process.pause();
+    // These are short in the log and slow to apply. The replica gets them all at once.
+    let slow = ["SETBIT {t}bits 2000000 1"].into_iter().chain(["BITOP NOT {t}bits {t}bits"; 30]);
+    let lines = slow.chain(["SET {t}last 1"]);
+    writer.call_all(&lines.map(|line| line.split(' ').collect::<Vec<_>>()).collect::<Vec<_>>());
+    let offset = primary.number("replication", "master_repl_offset");
+    process.resume();
+    wait::until("the offsets are equal", || replica.number("replication", "slave_repl_offset") == offset);
+    assert_eq!(reader.say("GET {t}last"), "$1");
+}
+
+#[test]
 fn a_dead_key_is_not_seen_on_a_replica_and_its_log_stays_that_of_its_primary() {
     let primary = primary();
     let replica = replica_of(&primary);
