@@ -96,6 +96,7 @@ mod redis_cli;
 mod redis_data;
 mod redis_py;
 mod replication;
+mod replication_faults;
 mod scanning;
 mod scripts;
 mod sentinel;
