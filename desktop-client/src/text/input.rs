@@ -17,6 +17,7 @@ use rustidocs_document::text::VisibleText;
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 
+use super::passage::{Passage, Restart};
 use crate::session::DocumentHandle;
 use crate::session::outgoing::Outgoing;
 use crate::session::person::{Caret, Peer};
@@ -29,6 +30,7 @@ pub(super) struct Input {
     /// The document, for requests about it.
     pub(super) handle: DocumentHandle,
     outgoing: Outgoing,
+    restart: Restart,
     /// True while remote changes are applied. The signals that they cause are not edits.
     applying: Cell<bool>,
     /// True while an input method composes letters at the caret.
@@ -55,6 +57,7 @@ impl Input {
             replica: RefCell::new(replica),
             outgoing: Outgoing::new(handle.clone()),
             handle,
+            restart: Restart::default(),
             applying: Cell::new(false),
             composing: Cell::new(false),
             failed: Cell::new(false),
@@ -66,6 +69,7 @@ impl Input {
             #[strong]
             edited,
             move |buffer, at, text| {
+                input.restart.edited(position(at.offset()));
                 if input.insert(buffer, at, text) {
                     edited();
                 }
@@ -75,6 +79,7 @@ impl Input {
             #[weak]
             input,
             move |_, start, end| {
+                input.restart.edited(position(start.offset()));
                 if input.delete(start.offset(), end.offset()) {
                     edited();
                 }
@@ -86,6 +91,11 @@ impl Input {
     /// The visible text. Cloning is cheap.
     pub(super) fn text(&self) -> VisibleText {
         self.replica.borrow().text().clone()
+    }
+
+    /// The passage around these characters.
+    pub(super) fn passage(&self, chars: &Range<i32>) -> Passage {
+        self.restart.passage(self.replica.borrow().text(), chars)
     }
 
     /// Returns true if the text cannot be edited here, see [`TextReplica::is_read_only`].

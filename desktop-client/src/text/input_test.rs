@@ -209,3 +209,37 @@ fn whatever_both_do_the_buffer_shows_the_text() {
         });
     });
 }
+
+#[test]
+fn a_passage_begins_near_the_screen_until_somebody_opens_a_block_of_code_far_above() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.inserts(0, &"é *word*\n\n".repeat(10_000));
+        fixture.tells();
+        let last = 99_990..99_998;
+        let look = |fixture: &Fixture| {
+            fixture.input.passage(&last);
+            let passage = fixture.input.passage(&last);
+            let wanted = passage.bytes(&last);
+            assert_eq!((&passage.source[wanted.clone()], passage.chars(&wanted)), ("é *word*", last.clone()));
+            let mut spans = rustidocs_markdown::spans(&passage.source, wanted, None).into_iter();
+            (
+                spans.any(|span| span.kind == rustidocs_markdown::Kind::CodeBlock),
+                passage.source.len() < 30_000,
+            )
+        };
+        assert_eq!(look(&fixture), (false, true));
+        fixture.ben_splices(0, 4, "```\n");
+        fixture.hears();
+        assert_eq!(look(&fixture), (true, false));
+        fixture.deletes(0, 1);
+        fixture.inserts(99_000, "a");
+        assert_eq!(look(&fixture), (false, true));
+        fixture.inserts(0, "`");
+        fixture.deletes(99_001, 99_002);
+        assert_eq!(look(&fixture), (true, false));
+        fixture.deletes(0, 1);
+        fixture.inserts(99_000, "a");
+        assert_eq!(look(&fixture), (false, true));
+    });
+}

@@ -4,7 +4,7 @@
 //!
 //! - [`input`]: the bridge between the buffer and the replica.
 //! - [`view`]: the view, with the [`carets`] of others.
-//! - [`preview`]: Markdown as it is meant, made of [`tags`] and [`ornaments`].
+//! - [`preview`]: Markdown as it is meant, made of [`tags`] and [`ornaments`]. It parses a [`passage`].
 //! - [`figures`]: loads pictures, ranges, charts and the table of contents. [`drawing`] lays them out.
 //!   [`pictures`] and [`ranges`] insert them.
 //! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
@@ -45,6 +45,7 @@ mod input;
 mod ornaments;
 mod outline;
 pub(crate) mod paper;
+mod passage;
 mod pictures;
 mod preview;
 mod ranges;

@@ -11,12 +11,12 @@ use std::rc::{Rc, Weak};
 use gtk::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::{adw, gtk};
-use rustidocs_document::text::VisibleText;
 use rustidocs_markdown::{Grid, Kind, Span, outline, spans};
 
 use super::figures::{Figures, Subject};
 use super::input::Input;
 use super::ornaments::{Ornament, heading_at, task_at};
+use super::passage::Passage;
 use super::tags::{Look, Tags};
 use super::view::DocumentView;
 
@@ -224,18 +224,15 @@ impl Preview {
 
     /// Sets the tags of these characters. Returns what the view must draw there.
     fn style(&self, scene: &Scene, chars: Range<i32>) -> Vec<Ornament> {
-        let text = self.input.text();
-        let byte = |at: i32| text.byte_of(at as usize);
-        let source = text.slice(0..(chars.end + STYLED_CHARS_MAX) as usize);
-        let wanted = byte(chars.start)..byte(chars.end);
+        let passage = self.input.passage(&chars);
+        let (wanted, carets) = (passage.bytes(&chars), scene.carets.map(|at| passage.byte(at)));
         let spans = match scene.mode {
             Mode::Plain => Vec::new(),
-            mode => spans(&source, wanted.clone(), (mode == Mode::Live).then(|| scene.carets.map(byte))),
+            mode => spans(&passage.source, wanted.clone(), (mode == Mode::Live).then_some(carets)),
         };
         let mut styling = Styling {
             preview: self,
-            text: &text,
-            source: &source,
+            passage: &passage,
             spans: &spans,
             looks: Vec::new(),
             ornaments: Vec::new(),
@@ -262,8 +259,7 @@ pub(super) fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32>
 /// Turns spans, which count bytes, into looks and ornaments, which count characters.
 struct Styling<'a> {
     preview: &'a Preview,
-    text: &'a VisibleText,
-    source: &'a str,
+    passage: &'a Passage,
     spans: &'a [Span],
     looks: Vec<(Look, Range<i32>)>,
     ornaments: Vec<Ornament>,
@@ -271,7 +267,7 @@ struct Styling<'a> {
 
 impl Styling<'_> {
     fn span(&mut self, span: &Span, width: i32) {
-        let chars = self.chars(&span.range);
+        let chars = self.passage.chars(&span.range);
         self.looks.extend(Look::of(&span.kind).iter().map(|look| (*look, chars.clone())));
         let at = chars.start;
         self.ornaments.push(match &span.kind {
@@ -294,13 +290,13 @@ impl Styling<'_> {
                 Kind::Contents => Subject::Contents,
                 _ => continue,
             };
-            let start = self.source[..range.end].rfind('\n').map_or(0, |end| end + 1);
+            let start = self.passage.source[..range.end].rfind('\n').map_or(0, |end| end + 1);
             let (end, drawings) = lines.entry(start).or_default();
             *end = range.end;
             drawings.push(self.preview.figures.drawing(subject, width));
         }
         for (start, (end, drawings)) in lines {
-            let (at, mut above) = (self.text.scalar_of_byte(start) as i32, 0.0);
+            let (at, mut above) = (self.passage.char(start), 0.0);
             for drawing in drawings.into_iter().rev() {
                 above += drawing.height;
                 self.ornaments.push(Ornament::Figure { at, above, drawing });
@@ -359,12 +355,12 @@ impl Styling<'_> {
         }
         self.add(Look::Hidden, &(read..whole.end));
         let starts = grid.rows.iter().filter_map(|cells| cells.first());
-        let rows = starts.map(|(pipe, _)| self.text.scalar_of_byte(*pipe) as i32).collect();
+        let rows = starts.map(|(pipe, _)| self.passage.char(*pipe)).collect();
         self.ornaments.push(Ornament::Grid { rows, edges });
     }
 
     fn cell_width(&self, content: &Range<usize>, is_head: bool) -> i32 {
-        let words = &self.source[content.clone()];
+        let words = &self.passage.source[content.clone()];
         *self.preview.widths.borrow_mut().entry((words.to_owned(), is_head)).or_insert_with(|| {
             let inside = self.spans.iter().filter(|it| content.contains(&it.range.start));
             let looks = inside.flat_map(|Span { range, kind }| {
@@ -392,11 +388,7 @@ impl Styling<'_> {
     }
 
     fn add(&mut self, look: Look, bytes: &Range<usize>) {
-        self.looks.push((look, self.chars(bytes)));
-    }
-
-    fn chars(&self, bytes: &Range<usize>) -> Range<i32> {
-        self.text.scalar_of_byte(bytes.start) as i32..self.text.scalar_of_byte(bytes.end) as i32
+        self.looks.push((look, self.passage.chars(bytes)));
     }
 }
 

@@ -34,7 +34,7 @@ pub use edit::{Command, Edit, Selection, Splice};
 pub use embeds::Embed;
 pub use outline::{Heading, outline};
 pub use pictures::{BadPicture, PICTURE_BYTES_MAX, PICTURES_MAX, Picture};
-pub use spans::{Grid, Kind, OPTIONS, Span, spans};
+pub use spans::{Grid, Kind, OPTIONS, Span, restart, spans};
 pub use tables::Align;
 
 /// Endings of titles that mean plain text or source code. The page has them in `text/languages.ts`.

@@ -112,8 +112,9 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     walk.spans
 }
 
-/// Finds a line at or before a position from which a parser needs nothing that is above it.
-fn restart(text: &str, position: usize) -> usize {
+/// Finds a line at or before a position from which a parser needs nothing that is above it. Returns its
+/// first byte.
+pub fn restart(text: &str, position: usize) -> usize {
     let (mut found, mut at, mut follows_gap) = (0, 0, true);
     // The indentation and the marks of the open fence.
     let mut fence: Option<(usize, &str)> = None;

@@ -34,9 +34,6 @@ const CHECK_WAIT: Duration = Duration::from_millis(300);
 /// Lines that are checked above and below the screen.
 const MARGIN_LINES: i32 = 10;
 
-/// Characters behind the screen that are read too: code may end there.
-const CONTEXT_CHARS: i32 = 4_000;
-
 /// The name under which the person's own words are kept, one in each line.
 const OWN_WORDS: &str = "words";
 
@@ -181,13 +178,11 @@ impl Spelling {
     fn unknown(&self, chars: Range<i32>) -> Vec<Range<i32>> {
         let is_checked = self.is_prose.get() && self.view.is_editable();
         let Some(dictionaries) = DICTIONARIES.get().filter(|_| is_checked) else { return Vec::new() };
-        let (text, own) = (self.input.text(), self.own_words.borrow());
-        let source = text.slice(0..(chars.end + CONTEXT_CHARS) as usize);
-        let found =
-            words::words(&source, text.byte_of(chars.start as usize)..text.byte_of(chars.end as usize));
+        let (passage, own) = (self.input.passage(&chars), self.own_words.borrow());
+        let found = words::words(&passage.source, passage.bytes(&chars));
         let is_unknown = |word: &str| dictionaries.lack(word) && !own.contains(&word.to_lowercase());
-        (found.into_iter().filter(|word| is_unknown(&source[word.clone()])))
-            .map(|word| text.scalar_of_byte(word.start) as i32..text.scalar_of_byte(word.end) as i32)
+        (found.into_iter().filter(|word| is_unknown(&passage.source[word.clone()])))
+            .map(|word| passage.chars(&word))
             .collect()
     }
 
