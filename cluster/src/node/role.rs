@@ -78,7 +78,7 @@ pub struct ForeignLink {
     pub offset: u64,
     /// True if the primary sent something that this node cannot take. The node does not connect again.
     pub has_stopped: bool,
-    /// True if REPLICAOF NO ONE was refused once for that reason.
+    /// True if REPLICAOF NO ONE was refused once, because the import is incomplete.
     pub has_warned: bool,
 }
 
@@ -244,16 +244,20 @@ impl Replication {
         self.role.send_modify(|_| {});
     }
 
-    /// Refuses the first `REPLICAOF NO ONE` after an import from Redis or Valkey has stopped.
+    /// Refuses the first `REPLICAOF NO ONE` if an import from Redis or Valkey has stopped, or has brought
+    /// nothing yet. Both offsets can be 0 then, which looks as if the node had everything.
     ///
     /// # Errors
     ///
-    /// The reason why it stopped.
-    pub fn warn_of_stopped_import(&self) -> Result<(), CommandError> {
-        let LinkStatus { foreign: Some(link), trouble: Some(why), .. } = &mut *self.link.lock() else {
-            return Ok(());
+    /// The reason why the import is incomplete.
+    pub fn warn_of_incomplete_import(&self) -> Result<(), CommandError> {
+        let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
+        let why = match trouble {
+            Some(why) if link.has_stopped => why.as_str(),
+            _ if link.id.is_empty() => "the snapshot of the primary has not arrived",
+            _ => return Ok(()),
         };
-        if !link.has_stopped || std::mem::replace(&mut link.has_warned, true) {
+        if std::mem::replace(&mut link.has_warned, true) {
             return Ok(());
         }
         Err(CommandError::owned(format!("ERR {why}. Say REPLICAOF NO ONE again to go on with what is here")))

@@ -186,3 +186,15 @@ fn what_a_node_cannot_take_stops_the_import_with_the_name_of_the_key() {
     run(&mut ours, "REPLICAOF NO ONE | INCR third");
     assert_eq!(ours.say("GET third"), "$4");
 }
+
+#[test]
+fn a_take_over_before_the_snapshot_is_refused_once() {
+    let folder = TempFolder::new("following");
+    let ((redis, mut theirs), server) = (source(&folder, &["--repl-diskless-sync-delay", "600"]), primary());
+    let mut ours = server.connect();
+    run(&mut theirs, "SET k v");
+    run(&mut ours, &format!("REPLICAOF 127.0.0.1 {}", redis.port()));
+    wait::until("the node has asked", || field(&mut theirs, "connected_slaves") == "1");
+    assert!(ours.say("REPLICAOF NO ONE").starts_with("-ERR the snapshot of the primary has not arrived"));
+    run(&mut ours, "REPLICAOF NO ONE | SET own 1");
+}

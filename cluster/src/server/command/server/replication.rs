@@ -30,7 +30,7 @@ const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 ///
 /// The node is in cluster mode, the port is invalid, or the node keeps no log. `NO ONE` fails while the
-/// replica has only a part of the data, and once after an import from Redis or Valkey has stopped.
+/// replica has only a part of the data, and once if an import from Redis or Valkey is incomplete.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -43,7 +43,10 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
                     "ERR this replica has only a part of its primary's data: it was still receiving it. Started anew, it goes on with that part",
                 ));
             }
-            replication.warn_of_stopped_import()?;
+            replication.warn_of_incomplete_import()?;
+            let link = replication.link.lock().clone();
+            let (state, offset) = (link.state.name(), offset(context.node));
+            tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
             replication.promote();
             if !context.in_transaction() {
                 context.block_on(BlockedOn::Reply(Box::pin(promoted(Arc::clone(context.node)))));
