@@ -9,6 +9,7 @@ use std::borrow::Cow;
 use prefetch_index::prefetch_index;
 
 use super::compression;
+use super::value::heap::allocated;
 use super::value::{Collection, Hash, Value};
 
 /// The deadline of a key that has none, Unix milliseconds.
@@ -26,20 +27,6 @@ pub enum Deadline {
     At(u64),
 }
 
-/// Returns the memory that the allocator uses for an allocation of `bytes`. It is exact enough for
-/// accounting: jemalloc has four size classes for each doubling, and multiples of 16 up to 128.
-#[inline]
-pub const fn allocated(bytes: usize) -> usize {
-    match bytes {
-        0 => 0,
-        1..=128 => (bytes + 15) & !15,
-        _ => {
-            let step = 1 << ((bytes - 1).ilog2() - 2);
-            (bytes + step - 1) & !(step - 1)
-        }
-    }
-}
-
 /// A key with its value.
 pub enum Entry {
     /// A string.
@@ -52,12 +39,16 @@ pub enum Entry {
 pub struct Object {
     key: Box<[u8]>,
     deadline: u64,
-    clock: u32,
-    /// Memory as last measured, bytes. The sum of the partition contains this number.
-    memory: usize,
+    /// The access clock, in the lowest [`CLOCK_BITS`]. Above it is the memory as last measured, bytes. The sum
+    /// of the partition contains this number.
+    clock_and_memory: u64,
     /// The value.
     pub value: Value,
 }
+
+const CLOCK_BITS: u32 = 24;
+const CLOCK_MASK: u64 = (1 << CLOCK_BITS) - 1;
+const _: () = assert!(size_of::<Object>() <= 80, "the next size class costs each key 16 bytes more");
 
 impl Entry {
     /// Creates a string key.
@@ -73,8 +64,9 @@ impl Entry {
 
     /// Creates a key of another type.
     pub fn object(key: &[u8], value: Value, deadline: u64, clock: u32) -> Entry {
-        let mut object = Box::new(Object { key: key.into(), deadline, clock, memory: 0, value });
-        object.memory = object.measure();
+        let clock_and_memory = u64::from(clock) & CLOCK_MASK;
+        let mut object = Box::new(Object { key: key.into(), deadline, clock_and_memory, value });
+        object.measure();
         Entry::Object(object)
     }
 
@@ -147,7 +139,7 @@ impl Entry {
     pub fn clock(&self) -> u32 {
         match self {
             Entry::Str(entry) => entry.clock(),
-            Entry::Object(object) => object.clock,
+            Entry::Object(object) => (object.clock_and_memory & CLOCK_MASK) as u32,
         }
     }
 
@@ -156,7 +148,10 @@ impl Entry {
     pub fn set_clock(&mut self, clock: u32) {
         match self {
             Entry::Str(entry) => entry.set_clock(clock),
-            Entry::Object(object) => object.clock = clock,
+            Entry::Object(object) => {
+                object.clock_and_memory =
+                    object.clock_and_memory & !CLOCK_MASK | u64::from(clock) & CLOCK_MASK
+            }
         }
     }
 
@@ -204,7 +199,7 @@ impl Entry {
     pub fn memory(&self) -> usize {
         match self {
             Entry::Str(entry) => allocated(entry.0.len()),
-            Entry::Object(object) => object.memory,
+            Entry::Object(object) => (object.clock_and_memory >> CLOCK_BITS) as usize,
         }
     }
 
@@ -212,7 +207,7 @@ impl Entry {
     pub fn remeasure(&mut self) -> (usize, usize) {
         let before = self.memory();
         if let Entry::Object(object) = self {
-            object.memory = object.measure();
+            object.measure();
         }
         (before, self.memory())
     }
@@ -222,12 +217,13 @@ impl Object {
     /// Returns the object with another key.
     pub fn renamed(mut self: Box<Object>, key: &[u8]) -> Entry {
         self.key = key.into();
-        self.memory = self.measure();
+        self.measure();
         Entry::Object(self)
     }
 
-    fn measure(&self) -> usize {
-        allocated(size_of::<Object>()) + allocated(self.key.len()) + self.value.memory_bytes()
+    fn measure(&mut self) {
+        let bytes = allocated(size_of::<Object>()) + allocated(self.key.len()) + self.value.memory_bytes();
+        self.clock_and_memory = (bytes as u64) << CLOCK_BITS | self.clock_and_memory & CLOCK_MASK;
     }
 }
 
@@ -446,14 +442,5 @@ mod tests {
         assert_eq!(size_of::<Entry>(), 16);
         let entry = Entry::string(&[b'k'; 16], &[b'v'; 100], NEVER, 0);
         assert_eq!(entry.memory(), 128);
-    }
-
-    #[test]
-    fn size_classes_are_those_of_jemalloc() {
-        for (bytes, class) in
-            [(1, 16), (121, 128), (129, 160), (161, 192), (257, 320), (1025, 1280), (4096, 4096)]
-        {
-            assert_eq!(allocated(bytes), class, "{bytes}");
-        }
     }
 }

@@ -6,7 +6,7 @@ use super::codec::{self, DecodeError, Reader, bytes_at, put_bytes, put_varint, v
 use super::dense::{Dense, Record};
 use super::field_deadlines::FieldDeadlines;
 use super::heap::allocated;
-use super::packed::Packed;
+use super::packed::OneWay;
 use crate::keyspace::entry::NEVER;
 use shared::limits::{HASH_PACKED_BYTES_MAX, HASH_PACKED_ENTRIES_MAX};
 
@@ -14,7 +14,7 @@ use shared::limits::{HASH_PACKED_BYTES_MAX, HASH_PACKED_ENTRIES_MAX};
 /// varint: its deadline plus one, or 0 for none.
 const WITH_DEADLINES: u8 = 0x81;
 
-const _: () = assert!(size_of::<Hash>() == size_of::<Packed>(), "the other forms take no room");
+const _: () = assert!(size_of::<Hash>() == size_of::<OneWay>(), "the other forms take no room");
 
 /// Fields with values.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ pub struct Hash {
 #[derive(Debug, Clone)]
 enum Repr {
     /// Names and values in turn, in the order of insertion.
-    Packed(Packed),
+    Packed(OneWay),
     Indexed(Box<Dense<Field>>),
     Expiring(Box<Expiring>),
 }
@@ -77,7 +77,7 @@ impl Default for Hash {
 impl Hash {
     /// Creates a hash without fields.
     pub const fn new() -> Hash {
-        Hash { repr: Repr::Packed(Packed::new()) }
+        Hash { repr: Repr::Packed(OneWay::new()) }
     }
 
     /// Returns the number of fields.
@@ -375,7 +375,7 @@ pub struct Iter<'a> {
 
 #[derive(Debug, Clone)]
 enum Source<'a> {
-    Packed(super::packed::Iter<'a>),
+    Packed(super::packed::Iter<'a, false>),
     Indexed(std::slice::Iter<'a, Field>),
 }
 

@@ -14,6 +14,14 @@ pub const fn allocated(bytes: usize) -> usize {
     }
 }
 
+/// Makes room for `more` bytes. The allocation grows to the next size class and does not double, because small
+/// collections are mostly read, and every key would pay for the free space.
+pub fn reserve(bytes: &mut Vec<u8>, more: usize) {
+    if bytes.capacity() - bytes.len() < more {
+        bytes.reserve_exact(allocated(bytes.len() + more) - bytes.len());
+    }
+}
+
 /// Returns the bytes behind a `Vec` with a capacity of `capacity` items of `T`.
 pub const fn allocated_for<T>(capacity: usize) -> usize {
     allocated(capacity.saturating_mul(size_of::<T>()))

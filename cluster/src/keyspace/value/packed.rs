@@ -4,11 +4,11 @@
 //! bytes, a string needs only two bytes more. A gap at the front makes it cheap to add entries there too.
 
 use super::codec::{VARINT_BYTES_MAX, put_varint, varint_at, varint_len};
-use super::heap::allocated;
+use super::heap::{allocated, reserve};
 
 /// Strings in order, in one allocation. A [`Position`] identifies an entry until something changes.
 #[derive(Debug, Clone, Default)]
-pub struct Packed {
+pub struct Strings<const TWO_WAY: bool> {
     /// The front gap, then the entries.
     bytes: Vec<u8>,
     /// Length of the gap, which is the offset of the first entry.
@@ -16,14 +16,20 @@ pub struct Packed {
     len: usize,
 }
 
+/// Strings that can be read from both ends.
+pub type Packed = Strings<true>;
+
+/// Strings without the backwards lengths. They are read only from the front, as in hashes and sets.
+pub type OneWay = Strings<false>;
+
 /// Offset of an entry, or the end of the last one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position(usize);
 
-impl Packed {
+impl<const TWO_WAY: bool> Strings<TWO_WAY> {
     /// Creates a collection without entries and without an allocation.
-    pub const fn new() -> Packed {
-        Packed { bytes: Vec::new(), start: 0, len: 0 }
+    pub const fn new() -> Self {
+        Strings { bytes: Vec::new(), start: 0, len: 0 }
     }
 
     /// Returns the number of entries.
@@ -43,7 +49,7 @@ impl Packed {
 
     /// Returns the bytes of an entry for a string of this length.
     pub const fn entry_bytes_of(length: usize) -> usize {
-        2 * varint_len(length as u64) + length
+        varint_len(length as u64) + length + Self::back_bytes(length)
     }
 
     /// Returns the bytes of the allocation.
@@ -53,32 +59,8 @@ impl Packed {
 
     /// Adds an entry at the end.
     pub fn push_back(&mut self, entry: &[u8]) {
-        self.reserve_back(Packed::entry_bytes_of(entry.len()));
-        put_entry(&mut self.bytes, entry);
-        self.len += 1;
-    }
-
-    /// Adds an entry at the front.
-    pub fn push_front(&mut self, entry: &[u8]) {
-        let size = Packed::entry_bytes_of(entry.len());
-        if self.start < size {
-            self.widen_gap(size);
-        }
-        let (mut head, mut head_len) = ([0; VARINT_BYTES_MAX], 0);
-        let mut rest = entry.len();
-        while rest >= 0x80 {
-            head[head_len] = rest as u8 | 0x80;
-            head_len += 1;
-            rest >>= 7;
-        }
-        head[head_len] = rest as u8;
-        head_len += 1;
-        let (begin, end) = (self.start - size, self.start);
-        self.bytes[begin..begin + head_len].copy_from_slice(&head[..head_len]);
-        self.bytes[begin + head_len..end - head_len].copy_from_slice(entry);
-        head[..head_len].reverse();
-        self.bytes[end - head_len..end].copy_from_slice(&head[..head_len]);
-        self.start = begin;
+        reserve(&mut self.bytes, Self::entry_bytes_of(entry.len()));
+        Self::put_entry(&mut self.bytes, entry);
         self.len += 1;
     }
 
@@ -97,12 +79,12 @@ impl Packed {
         let mut begin = at.0;
         let length = varint_at(&self.bytes, &mut begin)? as usize;
         let end = begin + length;
-        let next = end + varint_len(length as u64);
+        let next = end + Self::back_bytes(length);
         Some((self.bytes.get(begin..end)?, Position(next)))
     }
 
     /// Returns the entry before a position and its position, or `None` at the first entry.
-    pub fn entry_before(&self, at: Position) -> Option<(&[u8], Position)> {
+    fn entry_before(&self, at: Position) -> Option<(&[u8], Position)> {
         if at.0 <= self.start {
             return None;
         }
@@ -114,12 +96,12 @@ impl Packed {
     }
 
     /// Returns the position of the entry with this index, or the end if there is none. The search begins at
-    /// the nearer end.
+    /// the nearer end, if both directions are possible.
     pub fn position(&self, index: usize) -> Position {
         if index >= self.len {
             return self.end();
         }
-        if index <= self.len / 2 {
+        if !TWO_WAY || index <= self.len / 2 {
             return self.advance(self.first(), index);
         }
         let mut at = self.end();
@@ -200,6 +182,78 @@ impl Packed {
         Position(self.start + before)
     }
 
+    /// Frees the gap and the free space.
+    pub fn shrink(&mut self) {
+        if self.start > 0 {
+            self.bytes.drain(..self.start);
+            self.start = 0;
+        }
+        self.bytes.shrink_to_fit();
+    }
+
+    /// Returns the entries in order.
+    pub fn iter(&self) -> Iter<'_, TWO_WAY> {
+        Iter { packed: self, front: self.first(), back: self.end() }
+    }
+
+    /// Returns the bytes of the backwards length behind a string of this length.
+    const fn back_bytes(length: usize) -> usize {
+        if TWO_WAY { varint_len(length as u64) } else { 0 }
+    }
+
+    fn put_entry(out: &mut Vec<u8>, entry: &[u8]) {
+        put_varint(out, entry.len() as u64);
+        out.extend_from_slice(entry);
+        if TWO_WAY {
+            let behind = out.len();
+            put_varint(out, entry.len() as u64);
+            out[behind..].reverse();
+        }
+    }
+
+    fn splice(&mut self, begin: usize, end: usize, entry: &[u8]) {
+        let mut encoded = Vec::with_capacity(Self::entry_bytes_of(entry.len()));
+        Self::put_entry(&mut encoded, entry);
+        reserve(&mut self.bytes, encoded.len().saturating_sub(end - begin));
+        self.bytes.splice(begin..end, encoded);
+    }
+
+    /// Frees memory after a removal if the allocation is more than four times too large.
+    fn tighten(&mut self) {
+        let live = self.entry_bytes();
+        if self.len == 0 {
+            *self = Self::new();
+        } else if self.bytes.capacity() > 64 && self.bytes.capacity() / 4 > live {
+            self.shrink();
+        }
+    }
+}
+
+impl Packed {
+    /// Adds an entry at the front.
+    pub fn push_front(&mut self, entry: &[u8]) {
+        let size = Self::entry_bytes_of(entry.len());
+        if self.start < size {
+            self.widen_gap(size);
+        }
+        let (mut head, mut head_len) = ([0; VARINT_BYTES_MAX], 0);
+        let mut rest = entry.len();
+        while rest >= 0x80 {
+            head[head_len] = rest as u8 | 0x80;
+            head_len += 1;
+            rest >>= 7;
+        }
+        head[head_len] = rest as u8;
+        head_len += 1;
+        let (begin, end) = (self.start - size, self.start);
+        self.bytes[begin..begin + head_len].copy_from_slice(&head[..head_len]);
+        self.bytes[begin + head_len..end - head_len].copy_from_slice(entry);
+        head[..head_len].reverse();
+        self.bytes[end - head_len..end].copy_from_slice(&head[..head_len]);
+        self.start = begin;
+        self.len += 1;
+    }
+
     /// Removes the first `count` entries.
     pub fn drop_front(&mut self, count: usize) {
         self.remove(self.first(), count);
@@ -227,39 +281,9 @@ impl Packed {
 
     /// Appends all entries of another.
     pub fn append(&mut self, other: &Packed) {
-        self.reserve_back(other.entry_bytes());
+        reserve(&mut self.bytes, other.entry_bytes());
         self.bytes.extend_from_slice(&other.bytes[other.start..]);
         self.len += other.len;
-    }
-
-    /// Frees the gap and the free space.
-    pub fn shrink(&mut self) {
-        if self.start > 0 {
-            self.bytes.drain(..self.start);
-            self.start = 0;
-        }
-        self.bytes.shrink_to_fit();
-    }
-
-    /// Returns the entries in order. The iterator works from both ends.
-    pub fn iter(&self) -> Iter<'_> {
-        Iter { packed: self, front: self.first(), back: self.end() }
-    }
-
-    fn splice(&mut self, begin: usize, end: usize, entry: &[u8]) {
-        let mut encoded = Vec::with_capacity(Packed::entry_bytes_of(entry.len()));
-        put_entry(&mut encoded, entry);
-        self.reserve_back(encoded.len().saturating_sub(end - begin));
-        self.bytes.splice(begin..end, encoded);
-    }
-
-    /// Makes room for `more` bytes. The allocation grows by an eighth and does not double, because small
-    /// collections are mostly read, and every key would pay for the free space.
-    fn reserve_back(&mut self, more: usize) {
-        if self.bytes.capacity() - self.bytes.len() < more {
-            let slack = if self.bytes.is_empty() { 0 } else { self.bytes.len() / 8 + 8 };
-            self.bytes.reserve_exact(more + slack);
-        }
     }
 
     fn widen_gap(&mut self, needed: usize) {
@@ -271,19 +295,9 @@ impl Packed {
         self.bytes = bytes;
         self.start = gap;
     }
-
-    /// Frees memory after a removal if the allocation is more than four times too large.
-    fn tighten(&mut self) {
-        let live = self.entry_bytes();
-        if self.len == 0 {
-            *self = Packed::new();
-        } else if self.bytes.capacity() > 64 && self.bytes.capacity() / 4 > live {
-            self.shrink();
-        }
-    }
 }
 
-impl<M: std::ops::Deref<Target = [u8]>> Extend<M> for Packed {
+impl<M: std::ops::Deref<Target = [u8]>, const TWO_WAY: bool> Extend<M> for Strings<TWO_WAY> {
     fn extend<I: IntoIterator<Item = M>>(&mut self, entries: I) {
         entries.into_iter().for_each(|entry| self.push_back(&entry));
     }
@@ -295,15 +309,15 @@ impl PartialEq for Packed {
     }
 }
 
-/// The entries of a [`Packed`], in both directions.
+/// The entries of [`Strings`].
 #[derive(Debug, Clone)]
-pub struct Iter<'a> {
-    packed: &'a Packed,
+pub struct Iter<'a, const TWO_WAY: bool = true> {
+    packed: &'a Strings<TWO_WAY>,
     front: Position,
     back: Position,
 }
 
-impl<'a> Iterator for Iter<'a> {
+impl<'a, const TWO_WAY: bool> Iterator for Iter<'a, TWO_WAY> {
     type Item = &'a [u8];
 
     fn next(&mut self) -> Option<&'a [u8]> {
@@ -325,14 +339,6 @@ impl DoubleEndedIterator for Iter<'_> {
         self.back = before;
         Some(entry)
     }
-}
-
-fn put_entry(out: &mut Vec<u8>, entry: &[u8]) {
-    put_varint(out, entry.len() as u64);
-    out.extend_from_slice(entry);
-    let behind = out.len();
-    put_varint(out, entry.len() as u64);
-    out[behind..].reverse();
 }
 
 /// Returns the backwards length at the end of `bytes`.

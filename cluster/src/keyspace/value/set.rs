@@ -4,7 +4,7 @@
 use super::codec::{self, DecodeError, Reader, put_bytes, put_varint};
 use super::dense::Dense;
 use super::int_set::IntSet;
-use super::packed::Packed;
+use super::packed::OneWay;
 use shared::limits::{SET_INTEGERS_MAX, SET_PACKED_BYTES_MAX, SET_PACKED_ENTRIES_MAX};
 use std::ops::Deref;
 
@@ -17,7 +17,7 @@ pub struct Set {
 #[derive(Debug, Clone)]
 enum Repr {
     Integers(IntSet),
-    Packed(Packed),
+    Packed(OneWay),
     Indexed(Box<Dense<Box<[u8]>>>),
 }
 
@@ -180,7 +180,7 @@ impl Set {
         if !fits {
             return self.index();
         }
-        let mut packed = Packed::new();
+        let mut packed = OneWay::new();
         self.iter().for_each(|member| packed.push_back(&member));
         self.repr = Repr::Packed(packed);
     }
@@ -249,7 +249,7 @@ pub struct Iter<'a> {
 #[derive(Debug, Clone)]
 enum Source<'a> {
     Integers(&'a IntSet, usize),
-    Packed(super::packed::Iter<'a>),
+    Packed(super::packed::Iter<'a, false>),
     Indexed(std::slice::Iter<'a, Box<[u8]>>),
 }
 

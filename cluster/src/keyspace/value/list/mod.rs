@@ -110,7 +110,7 @@ impl List {
         };
         match end {
             End::Left => node.entry(node.first()).map(|(entry, _)| entry),
-            End::Right => node.entry_before(node.end()).map(|(entry, _)| entry),
+            End::Right => node.iter().next_back(),
         }
     }
 

@@ -6,7 +6,7 @@
 
 use super::{Entry, is_before};
 use crate::keyspace::value::codec::{put_varint, unzigzag, varint_at, zigzag};
-use crate::keyspace::value::heap::allocated;
+use crate::keyspace::value::heap::{allocated, reserve};
 
 /// Largest score that is exact as an integer. Integer scores up to here are stored as varints.
 const INTEGER_MAX: f64 = 9_007_199_254_740_992.0;
@@ -63,9 +63,7 @@ impl Compact {
         }
         let mut encoded = Vec::with_capacity(new.member.len() + 12);
         put_entry(&mut encoded, new);
-        if self.bytes.capacity() - self.bytes.len() < encoded.len() {
-            self.bytes.reserve_exact(encoded.len() + self.bytes.len() / 8);
-        }
+        reserve(&mut self.bytes, encoded.len());
         self.bytes.splice(at..at, encoded);
         self.len += 1;
     }
