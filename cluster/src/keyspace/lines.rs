@@ -129,13 +129,13 @@ impl Lines {
         }
     }
 
-    /// Prefetches the entry with this hash, if its line has one.
+    /// Prefetches the entry with this hash, if there is one.
     #[inline]
     pub fn prefetch_entry(&self, hash: u64) {
-        let Some(line) = self.lines.get(hash as usize & self.lines.len().wrapping_sub(1)) else { return };
-        if let Some(lane) = line.tags.iter().position(|&lane| lane == tag(hash)) {
-            line.entries[lane].prefetch();
-        }
+        self.find(hash, |entry| {
+            entry.prefetch();
+            true
+        });
     }
 
     /// Returns the entry at a position.
@@ -194,6 +194,8 @@ impl Lines {
     }
 
     fn grow(&mut self, hash_of: &impl Fn(&Entry) -> u64) {
+        // Each key is read for its hash. Fetched together, they cost one wait for memory instead of many.
+        self.iter().for_each(Entry::prefetch);
         let mut larger =
             Lines { lines: (0..(self.lines.len() * 2).max(1)).map(|_| Line::empty()).collect(), len: 0 };
         for entry in self.drain() {

@@ -16,7 +16,7 @@ impl Keyspace {
         (slot, hash)
     }
 
-    /// Prefetches the entry with this hash, if its line has one.
+    /// Prefetches the entry with this hash, if there is one.
     #[inline]
     pub fn prefetch_entry(&self, slot: Slot, hash: u64) {
         if let Some(partition) = self.cells[slot.partition()].lock.try_lock() {

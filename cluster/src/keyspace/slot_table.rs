@@ -95,7 +95,7 @@ impl SlotTable {
         self.table(hash).prefetch_line(hash);
     }
 
-    /// Prefetches the entry with this hash, if its line has one.
+    /// Prefetches the entry with this hash, if there is one.
     #[inline]
     pub fn prefetch_entry(&self, hash: u64) {
         self.table(hash).prefetch_entry(hash);

@@ -146,7 +146,7 @@ impl<'b> RequestBatch<'b> {
             Ok(Decoded::Request { consumed }) if words.is_empty() => return Next::Ran { bytes: consumed },
             Ok(Decoded::Request { consumed }) => {
                 self.last = consumed == input.len();
-                self.prefetch.before_request(&self.node.keyspace, &input[consumed..], prefetch_words);
+                self.prefetch.before_request(&self.node.keyspace, (input, consumed), prefetch_words);
                 (consumed, self.run(Args::new(input, words, &input[..consumed]), session, effects, output))
             }
             Ok(Decoded::Inline { line, consumed }) => {

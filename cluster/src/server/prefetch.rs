@@ -13,7 +13,6 @@ use shared::slot::Slot;
 
 use super::command::table;
 use crate::command::Args;
-use crate::command::spec::KeySpec;
 use crate::keyspace::Keyspace;
 
 /// Number of requests in a group. The memory fetched for one (three cache lines) must still be in the cache
@@ -31,20 +30,19 @@ pub(super) struct Prefetch {
 }
 
 impl Prefetch {
-    /// Called before each request. `behind` holds the input after it.
+    /// Called before each request. `input` begins with it, and it has this many bytes.
     #[inline]
     pub(super) fn before_request(
         &mut self,
         keyspace: &Keyspace,
-        behind: &[u8],
+        (input, bytes): (&[u8], usize),
         words: &mut Vec<Range<usize>>,
     ) {
-        if !keyspace.is_large() {
-            self.left = 0;
-        } else if self.left > 1 {
+        if self.left > 1 {
             self.left -= 1;
         } else {
-            self.left = if behind.is_empty() { 0 } else { prefetch(keyspace, behind, words) };
+            let pays = bytes < input.len() && keyspace.is_large();
+            self.left = if pays { prefetch(keyspace, input, words) } else { 0 };
         }
     }
 }
@@ -64,16 +62,16 @@ fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) ->
     count
 }
 
-/// The first key of a request, if its command has keys at fixed positions.
+/// The first key of a request.
 #[inline]
 fn first_key<'r>(args: &Args<'r>) -> Option<&'r [u8]> {
     if args.len() < 2 {
         return None;
     }
-    match table::find(args.at(0))?.spec.keys {
-        KeySpec::Span { first, .. } if first < args.len() => Some(args.at(first)),
-        _ => None,
-    }
+    let spec = table::find(args.at(0)).filter(|found| found.spec.takes(args.len()))?.spec;
+    let mut first = None;
+    spec.keys.each(args, &mut |index| first = first.or(Some(index)));
+    first.map(|index| args.at(index))
 }
 
 #[cfg(test)]
@@ -86,9 +84,9 @@ mod tests {
         let (keyspace, mut prefetch, mut words) = (Keyspace::new(1, 0), Prefetch::default(), Vec::new());
         let one = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".len();
         let mut groups = Vec::new();
-        for end in (one..=input.len()).step_by(one) {
+        for start in (0..input.len()).step_by(one) {
             let before = prefetch.left;
-            prefetch.before_request(&keyspace, &input[end..], &mut words);
+            prefetch.before_request(&keyspace, (&input[start..], one), &mut words);
             if prefetch.left + 1 != before {
                 groups.push(prefetch.left);
             }
@@ -97,12 +95,12 @@ mod tests {
     }
 
     #[test]
-    fn every_request_behind_the_first_is_looked_at_once() {
+    fn every_request_of_a_pipeline_is_looked_at_once() {
         let get = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n";
         assert_eq!(groups(get), [0], "nothing stands behind it");
-        assert_eq!(groups(&get.repeat(2)), [1]);
-        assert_eq!(groups(&get.repeat(1 + GROUP)), [GROUP]);
-        assert_eq!(groups(&get.repeat(1 + 2 * GROUP + 3)), [GROUP, GROUP, 3]);
+        assert_eq!(groups(&get.repeat(2)), [2]);
+        assert_eq!(groups(&get.repeat(GROUP)), [GROUP]);
+        assert_eq!(groups(&get.repeat(2 * GROUP + 3)), [GROUP, GROUP, 3]);
     }
 
     #[test]
