@@ -63,6 +63,9 @@ use view::DocumentView;
 /// Shortest time between two counts for the status bar.
 const SUMMARY_WAIT: Duration = Duration::from_millis(250);
 
+/// Each count reads the whole text. So the wait is a millisecond longer for this many bytes.
+const SUMMARY_BYTES_PER_MS: u64 = 500;
+
 /// Shortest time between two reports of the person's own caret to the session. The session sends even fewer.
 const CARET_WAIT: Duration = Duration::from_millis(30);
 
@@ -308,7 +311,8 @@ impl TextPage {
     fn count_soon(&self, sender: &ComponentSender<Self>) {
         if !self.counting.replace(true) {
             let (counting, notes) = (Rc::clone(&self.counting), sender.command_sender().clone());
-            glib::timeout_add_local_once(SUMMARY_WAIT, move || {
+            let longer = Duration::from_millis(self.input.text().len_bytes() as u64 / SUMMARY_BYTES_PER_MS);
+            glib::timeout_add_local_once(SUMMARY_WAIT + longer, move || {
                 counting.set(false);
                 let _ = notes.send(TextEvent::Count);
             });
