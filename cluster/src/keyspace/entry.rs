@@ -39,8 +39,8 @@ pub enum Entry {
 pub struct Object {
     key: Box<[u8]>,
     deadline: u64,
-    /// The access clock, in the lowest [`CLOCK_BITS`]. Above it is the memory as last measured, bytes. The sum
-    /// of the partition contains this number.
+    /// The access clock, in the lowest [`CLOCK_BITS`]. Above it is the memory as last measured, bytes. The
+    /// sum of the partition contains this number.
     clock_and_memory: u64,
     /// The value.
     pub value: Value,

@@ -14,8 +14,8 @@ pub const fn allocated(bytes: usize) -> usize {
     }
 }
 
-/// Makes room for `more` bytes. The allocation grows to the next size class and does not double, because small
-/// collections are mostly read, and every key would pay for the free space.
+/// Makes room for `more` bytes. The allocation grows to the next size class and does not double, because
+/// small collections are mostly read, and every key would pay for the free space.
 pub fn reserve(bytes: &mut Vec<u8>, more: usize) {
     if bytes.capacity() - bytes.len() < more {
         bytes.reserve_exact(allocated(bytes.len() + more) - bytes.len());
