@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ironcalc_base::expressions::parser::Node;
 
-use super::rewrite::name_of;
+use super::rewrite::{each_child, name_of};
 
 /// Most different ranges. To look through more of them would take longer than it saves.
 const RANGES_MAX: usize = 10_000;
@@ -22,12 +22,9 @@ const LOOKS_MAX: usize = 1_000_000;
 /// Functions with another value each time.
 const VOLATILE: &str = " TODAY NOW RAND RANDBETWEEN ";
 
-/// Functions that read only the cells in their arguments.
-const PLAIN: &str = " SUM AVERAGE MIN MAX COUNT COUNTA COUNTBLANK PRODUCT MEDIAN LARGE SMALL IF IFERROR IFNA IFS AND OR NOT \
-    XOR SWITCH CHOOSE ROUND ROUNDUP ROUNDDOWN ABS INT MOD SQRT POWER SIGN TRUNC LN LOG LOG10 EXP PI LEFT RIGHT \
-    MID LEN TRIM UPPER LOWER PROPER CONCAT CONCATENATE TEXTJOIN TEXT VALUE FIND SEARCH SUBSTITUTE REPLACE REPT \
-    EXACT VLOOKUP HLOOKUP MATCH INDEX SUMPRODUCT DATE YEAR MONTH DAY WEEKDAY EDATE EOMONTH HOUR MINUTE SECOND TIME \
-    LET ISBLANK ISNUMBER ISTEXT ISERROR ISNA ROWS COLUMNS ";
+/// Functions that may read more than the values of the cells in their arguments, or whose values change.
+const OPAQUE: &str =
+    " OFFSET INDIRECT CELL INFO SUBTOTAL LOOKUP FORMULATEXT ISFORMULA SHEET SHEETS RANDARRAY ";
 
 /// Functions that compare the cells of ranges. They may read a small range as if it were as large as another
 /// one.
@@ -99,13 +96,12 @@ impl DependencyGraph {
         *self = DependencyGraph { any: true, ..DependencyGraph::default() };
     }
 
-    /// Adds the cells that the formula in a cell reads.
-    pub(super) fn add(&mut self, formula: &Node, at: Address) {
+    /// Adds the cells that the formula in a cell reads. It is given by its [`reading_parts`].
+    pub(super) fn add(&mut self, parts: &[Node], at: Address) {
         let has_room = !self.any && self.ranges.len() < RANGES_MAX && self.references < REFERENCES_MAX;
-        let Some(ranges) = has_room.then(|| ranges(formula, (at.1, at.2))).flatten() else {
-            return self.add_all();
-        };
-        for range in ranges {
+        let read = || parts.iter().map(|part| ranges(part, (at.1, at.2))).collect::<Option<Vec<_>>>();
+        let Some(ranges) = has_room.then(read).flatten() else { return self.add_all() };
+        for range in ranges.into_iter().flatten() {
             self.references += if range.len() <= SMALL_RANGE_CELLS_MAX {
                 range.cells().filter(|cell| self.cells.insert((*cell, at))).count()
             } else {
@@ -113,6 +109,23 @@ impl DependencyGraph {
             };
         }
     }
+}
+
+/// Returns the different parts of a formula that read cells. `None` if it may read any cell. A rewritten
+/// formula is large, so this is done once for all cells that share it.
+pub(super) fn reading_parts(formula: &Node) -> Option<Vec<Node>> {
+    fn collect(node: &mut Node, parts: &mut Vec<Node>) {
+        let name = format!(" {} ", name_of(node));
+        if range(node, (1, 1)).is_none() && !MATCHING.contains(&name) && !VOLATILE.contains(&name) {
+            each_child(node, &mut |child| collect(child, parts));
+        } else if !parts.contains(node) {
+            parts.push(node.clone());
+        }
+    }
+    let mut parts = Vec::new();
+    ranges(formula, (1, 1))?;
+    collect(&mut formula.clone(), &mut parts);
+    Some(parts)
 }
 
 /// Returns the cells that the formula in a cell reads. `None` if they are not known.
@@ -125,6 +138,7 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
             | Node::BooleanKind(_)
             | Node::ErrorKind(_)
             | Node::EmptyArgKind
+            | Node::ArrayKind(_)
             | Node::NamedVariableKind { .. }
             | Node::WrongReferenceKind { .. }
             | Node::WrongRangeKind { .. }
@@ -143,7 +157,7 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
                 } else if VOLATILE.contains(&name) {
                     let (sheet, row, col) = CLOCK;
                     found.push(CellRange { sheet, first: (row, col), last: (row, col) });
-                } else if !PLAIN.contains(&name) {
+                } else if OPAQUE.contains(&name) {
                     return None;
                 }
                 open.extend(args);

@@ -35,6 +35,10 @@ const KNOWN: &[&str] = &[
     "=VLOOKUP(2,A1:@4,2,FALSE)",
     "=MATCH(2,@1:@30)",
     "=INDEX(A1:@4,2,2)",
+    "=XLOOKUP(@1,A1:A4,@1:@4,7)",
+    "=PMT(0.1,@2,@3)",
+    "=NPV(@1,@2:@4)",
+    "=RANK(@1,A1:A4)",
     "=COUNTIF(Sheet2!@1:@3,2)",
     "=Sheet2!@2",
     "=Sheet1!@1",
@@ -46,6 +50,7 @@ const KNOWN: &[&str] = &[
 
 const OTHERS: &[&str] = &[
     "=SUM(@:@)",
+    "=MAX(@:@)",
     r#"=INDIRECT("A"&@1)"#,
     "=OFFSET(@1,1,0)",
     "=@1:@2*2",
@@ -105,6 +110,9 @@ fn an_edit_in_a_chain_computes_only_the_formulas_after_it_and_volatile_ones() {
         document.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("=A{row}+1")).unwrap();
     }
     document.type_into(FIRST_SHEET, Position { row: 60, col: 0 }, "=NOW()*0").unwrap();
+    for (row, formula) in [(61, "=PMT(0.1,A2,A3)"), (62, "=XLOOKUP(A2,A1:A9,A2:A10)")] {
+        document.type_into(FIRST_SHEET, Position { row, col: 0 }, formula).unwrap();
+    }
     let mut evaluator = Evaluator::default();
     let load = Some(Arc::new(WorkbookInput::of(document.workbook())));
     evaluator.compute(Batch { load, edits: Vec::new() }).unwrap();

@@ -9,6 +9,10 @@ use shared::limits::FORMULA_NESTING_MAX;
 
 use super::subtotals::Skipped;
 
+/// Name of the engine's last sheet. It has one row for each other sheet, with the number of used rows, the
+/// sheet's name, and its name in the engine. Beside these stand the names for formulas, and their formulas.
+pub(super) const ABOUT_SHEETS: &str = "RustiDocs_sheets";
+
 /// Content of a cell for an engine.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {

@@ -4,20 +4,19 @@ use std::borrow::Cow;
 
 use ironcalc_base::Model;
 use ironcalc_base::cell::CellValue;
+use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, SpillValue};
+use rustidocs_sheet::formula::scan::{Piece, scan};
 
-use super::dependency_graph::DependencyGraph;
-use super::input::{CellInput, Input, WorkbookInput, engine_name};
+use super::dependency_graph::{DependencyGraph, reading_parts};
+use super::input::{ABOUT_SHEETS, CellInput, Input, WorkbookInput, engine_name};
 use super::partial_recalculation::{PartialRecalculation, cell};
 use super::rewrite::{Rewriter, has_groups, leaving};
 use super::subtotals::{Skipped, without_skipped};
 use super::value::Value;
 use super::{Engine, EngineFailed};
 
-/// Name of the engine's last sheet. It has one row for each other sheet, with the number of used rows, the
-/// sheet's name, and its name in the engine.
-const ABOUT_SHEETS: &str = "RustiDocs_sheets";
 /// Maximum number of calculations if results need more rows, or sums have a rest that should be 0.
 const EVALUATIONS_MAX: usize = 4;
 
@@ -29,11 +28,19 @@ const REFUSED: &str = "=(1+)";
 pub struct IronCalc {
     model: Model<'static>,
     rewriter: Rewriter,
-    /// For each shared formula, by sheet and in the engine's order: true if it may have several values.
-    spills: Vec<Vec<bool>>,
+    /// The shared formulas, by sheet and in the engine's order.
+    formulas: Vec<Vec<SharedFormula>>,
     reads: DependencyGraph,
     /// For each sheet, the rows that `SUBTOTAL` leaves out.
     skipped: Vec<Skipped>,
+}
+
+/// What is known of a formula that may stand in many cells.
+struct SharedFormula {
+    /// True if it may have several values.
+    spills: bool,
+    /// Its [`reading_parts`].
+    reading_parts: Option<Vec<Node>>,
 }
 
 impl IronCalc {
@@ -49,7 +56,7 @@ impl IronCalc {
         Ok(IronCalc {
             model,
             rewriter,
-            spills: Vec::new(),
+            formulas: Vec::new(),
             reads: DependencyGraph::default(),
             skipped: Vec::new(),
         })
@@ -72,6 +79,13 @@ impl IronCalc {
         let places =
             formulas.iter().map(|(sheet, row, col)| (*sheet as usize, *row as usize - 1, *col as usize - 1));
         partial_recalculation.leave(&mut self.model, &formulas).then(|| places.collect())
+    }
+
+    /// Returns false if the formula in a cell has a function, a name or a form that cannot be computed.
+    pub fn knows(&self, sheet: usize, row: usize, col: usize) -> bool {
+        let index = self.cell(sheet, row, col).and_then(|cell| cell.get_formula());
+        let formula = index.and_then(|index| self.model.parsed_formulas.get(sheet)?.get(index as usize));
+        formula.is_none_or(|(formula, _)| self.rewriter.knows(&mut (**formula).clone(), &[]))
     }
 
     fn put(&mut self, sheet: usize, row: usize, col: usize, input: &Input) -> Result<(), EngineFailed> {
@@ -128,9 +142,7 @@ impl IronCalc {
         // The formula is put in brackets. Otherwise the engine reads as far as it understands, and shows the
         // value of that part.
         let formula = plain_signs(formula.strip_prefix('=').unwrap_or(formula));
-        if has_word_for_cell(&formula) {
-            return Err("a range ends at a cell".to_owned());
-        }
+        let formula = with_computed_ends(&formula);
         let formula = match without_skipped(&formula, sheet as usize, &self.skipped) {
             Some(other) => Cow::Owned(other),
             None => formula,
@@ -149,22 +161,23 @@ impl IronCalc {
         };
         let place = sheet as usize;
         let Some(formulas) = self.model.parsed_formulas.get_mut(place) else { return Ok(()) };
-        if self.spills.len() <= place {
-            self.spills.resize_with(place + 1, Vec::new);
+        if self.formulas.len() <= place {
+            self.formulas.resize_with(place + 1, Vec::new);
         }
-        let spills = &mut self.spills[place];
-        while let Some((formula, _)) = formulas.get_mut(spills.len()) {
-            spills.push(self.rewriter.rewrite(formula));
+        let known = &mut self.formulas[place];
+        while let Some((formula, _)) = formulas.get_mut(known.len()) {
+            let spills = self.rewriter.rewrite(formula);
+            known.push(SharedFormula { spills, reading_parts: reading_parts(formula) });
         }
-        let is_single = matches!(cell, Cell::CellFormula { .. });
-        match formulas.get(index) {
-            Some((formula, _)) if is_single && spills.get(index) == Some(&false) => {
-                self.reads.add(formula, (sheet, row, col));
+        let (is_single, known) = (matches!(cell, Cell::CellFormula { .. }), known.get(index));
+        match known {
+            Some(SharedFormula { spills: false, reading_parts: Some(parts) }) if is_single => {
+                self.reads.add(parts, (sheet, row, col));
             }
             // Any cell around it may keep an array from being shown.
             _ => self.reads.add_all(),
         }
-        if spills.get(index) == Some(&true) && is_single {
+        if known.is_some_and(|known| known.spills) && is_single {
             let style = cell.get_style();
             let worksheet = self.model.workbook.worksheet_mut(sheet)?;
             worksheet.set_cell_with_dynamic_formula(row, col, index as i32, style, 1, 1)?;
@@ -197,11 +210,23 @@ impl Engine for IronCalc {
         }
         self.rewriter = Rewriter::new(self.model.workbook.get_worksheet_names());
         let first_cell = CellReferenceRC { sheet: engine_name(0), row: 1, column: 1 };
-        for (name, formula) in &workbook.names {
-            let formula = formula.trim_start_matches('=');
-            let rewritten = self.rewriter.rewrite_name(formula, &first_cell);
+        let mut functions = Vec::new();
+        for (place, (name, formula)) in workbook.names.iter().enumerate() {
+            let formula = with_computed_ends(formula.trim_start_matches('='));
+            let (about, row, col) = address(workbook.sheets.len().max(1), place, 3);
+            self.model.update_cell_with_text(about, row, col, name).map_err(EngineFailed)?;
+            self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineFailed)?;
+            if self.rewriter.define(name, &formula, &first_cell) {
+                functions.push((name, formula));
+            }
+        }
+        for (name, formula) in functions {
             // A name that the engine refuses shows #NAME? where it is used.
-            let _ = self.model.new_defined_name(name, None, rewritten.as_deref().unwrap_or(formula));
+            let _ = self.model.new_defined_name(
+                name,
+                None,
+                &self.rewriter.rewrite_function(&formula, &first_cell),
+            );
         }
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             for ((row, col), input) in &sheet.cells {
@@ -276,14 +301,21 @@ fn address(sheet: usize, row: usize, col: usize) -> (u32, i32, i32) {
     (sheet as u32, row as i32 + 1, col as i32 + 1)
 }
 
-/// Returns true if a range ends in a long word (`A1:XLOOKUP(…)`). The engine reads the word as a column, and
-/// the column's number overflows.
-fn has_word_for_cell(formula: &str) -> bool {
-    const COLUMN_LETTERS_MAX: usize = 6;
-    let is_word =
-        |after: &str| after.bytes().take_while(u8::is_ascii_alphabetic).count() > COLUMN_LETTERS_MAX;
-    // Every second piece is a text in quotes.
-    formula.split('"').step_by(2).any(|piece| piece.split(':').skip(1).any(is_word))
+/// Lets the engine read ranges whose end is computed, such as `Sheet2!A1:INDEX(…)`. It takes any word behind
+/// a cell and a colon for a column.
+fn with_computed_ends(formula: &str) -> Cow<'_, str> {
+    let is_open = |pair: &[Piece<'_>]| matches!(pair, [Piece::Reference { .. }, Piece::Text(text)] if text.starts_with(':'));
+    let pieces = if formula.contains(':') { scan(formula).unwrap_or_default() } else { Vec::new() };
+    if !pieces.windows(2).any(is_open) {
+        return Cow::Borrowed(formula);
+    }
+    let written = pieces.iter().enumerate().map(|(at, piece)| match piece {
+        Piece::Reference { typed, .. } if pieces.get(at..at + 2).is_some_and(is_open) => {
+            format!("OFFSET({typed},0,0)")
+        }
+        Piece::Reference { typed: text, .. } | Piece::Text(text) => (*text).to_owned(),
+    });
+    Cow::Owned(written.collect())
 }
 
 /// Replaces the operator signs of web pages and texts (`3×4`, `A1−5`) by those that the engine knows.

@@ -51,7 +51,7 @@ pub mod wire;
 pub use evaluator_client::EvaluatorClient;
 pub use input::{CellInput, Input, WorkbookInput};
 pub use process::{Program, serve_if_asked};
-pub use rewrite::functions::repeats_for_each;
+pub use rewrite::functions::{repeats_for_each, takes_array};
 pub use value::{Value, Values};
 pub use view::rendered::RenderedCell;
 

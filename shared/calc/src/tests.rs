@@ -152,14 +152,14 @@ fn a_text_refers_to_the_sheet_that_it_names() {
         ("B2", "=SUM(INDIRECT(\"'\"&A1&\"'!B2:B3\"))", "63"),
         ("B3", "=INDIRECT(\"Sheet1!B1\")+1", "22"),
         ("B4", "=INDIRECT(ADDRESS(3,2,1,TRUE,A1))", "42"),
-        ("B5", "=INDIRECT(\"Nowhere!B1\")", "#N/A"),
+        ("B5", "=INDIRECT(\"Nowhere!B1\")", "#REF!"),
     ] {
         fixture.put(FIRST_SHEET, cell, typed);
         assert_eq!(fixture.shows(cell), shows, "{typed}");
     }
     let edit = fixture.document.rename_sheet(&january, "January").unwrap();
     fixture.did(edit);
-    assert_eq!(fixture.shows("B1"), "#N/A");
+    assert_eq!(fixture.shows("B1"), "#REF!");
     fixture.put(FIRST_SHEET, "A1", "January");
     assert_eq!(fixture.shows("B1"), "21");
 }

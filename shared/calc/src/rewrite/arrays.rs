@@ -6,7 +6,7 @@ use ironcalc_base::expressions::token::Error;
 use super::functions::{self, Kind, Parameter, parameter};
 use super::shape::{Shape, kind, name_of};
 use super::template::stands_for_cells;
-use super::{Refused, Rewriter, Rewritten, criteria, lookups};
+use super::{Refused, Rewriter, Rewritten, criteria};
 
 /// Functions for numbers that ignore texts and logical values. In computed arrays, the engine counts logical
 /// values.
@@ -35,6 +35,16 @@ impl Rewriter {
                 let rest = self.same_function("IFS", rest);
                 Some(self.fill("IF(_a,_b,_c)", &[condition.clone(), value.clone(), rest]))
             }
+            // Without a height, the result is as high as the reference.
+            ("OFFSET", [from, rows, cols, Node::EmptyArgKind, width]) => {
+                let height = self.same_function("ROWS", std::slice::from_ref(from));
+                Some(
+                    self.same_function(
+                        name,
+                        &[from.clone(), rows.clone(), cols.clone(), height, width.clone()],
+                    ),
+                )
+            }
             // The engine does not look for errors behind the first condition that decides.
             ("AND" | "OR", [first, rest @ ..])
                 if !rest.is_empty() && args.iter().all(|arg| self.is_condition(arg)) =>
@@ -60,7 +70,9 @@ impl Rewriter {
     /// Makes a call of the function with this name.
     pub(super) fn same_function(&mut self, name: &str, args: &[Node]) -> Node {
         let mut call = self.fill(&format!("{name}(0)"), &[]);
-        if let Node::FunctionKind { args: of_call, .. } = &mut call {
+        if let Node::FunctionKind { args: of_call, .. } | Node::NamedFunctionKind { args: of_call, .. } =
+            &mut call
+        {
             *of_call = args.to_vec();
         }
         call
@@ -86,13 +98,27 @@ impl Rewriter {
                     ("COUNT" | "COUNTA" | "AVERAGE" | "MEDIAN", _, Node::EmptyArgKind) => {
                         *arg = Node::NumberKind(0.0)
                     }
+                    // The engine takes no text for a number here.
+                    ("LEFT" | "RIGHT" | "MID", 1.., Node::StringKind(_) | Node::ReferenceKind { .. }) => {
+                        *arg = self.fill("_a*1", std::slice::from_ref(arg));
+                    }
+                    ("DAY" | "MONTH" | "YEAR" | "WEEKDAY" | "EDATE" | "EOMONTH", 0, text)
+                        if is_text(text) && self.shape(text) == Shape::One =>
+                    {
+                        let date = self.same_function("DATEVALUE", std::slice::from_ref(arg));
+                        let date = self.by_rule("DATEVALUE", date)?;
+                        *arg = self.fill("IFERROR(_b,_a*1)", &[arg.clone(), date]);
+                    }
+                    // An empty cell is the day before 1900, which counts as a day in January.
+                    ("MONTH" | "YEAR", 0, date) if is_reference(date) => {
+                        *arg = self.fill("IF(_a=0,2,_a)", std::slice::from_ref(arg));
+                    }
+                    ("MATCH", 1, _) => *arg = criteria::as_range(arg),
+                    ("TEXTJOIN", 1, Node::EmptyArgKind) => *arg = Node::BooleanKind(true),
                     ("SORT", 1 | 2, Node::EmptyArgKind) => *arg = Node::NumberKind(1.0),
                     _ => {}
                 }
             }
-        }
-        if lookups::SEARCHES.contains(&name) {
-            self.within_used_rows(&mut node);
         }
         let (Node::FunctionKind { args, .. } | Node::NamedFunctionKind { args, .. }) = &node else {
             return Ok(node);
@@ -117,6 +143,15 @@ impl Rewriter {
                 let mut args = vec![self.on_sheet(text)];
                 args.extend_from_slice(rest);
                 return Ok(self.same_function("INDIRECT", &args));
+            }
+            ("CELL", [Node::StringKind(what), cell @ ..]) if what.eq_ignore_ascii_case("filename") => {
+                // People cut the name of the sheet out of this. A document has no file.
+                let sheet = match cell {
+                    [Node::ReferenceKind { sheet_index, .. }] => Node::NumberKind(f64::from(sheet_index + 1)),
+                    _ => self.same_function("SHEET", cell),
+                };
+                let parts = [self.about(1, 2), sheet];
+                return Ok(self.fill("\"[workbook]\"&OFFSET(_a,_b-1,0)", &parts));
             }
             ("AGGREGATE", [function, options, rest @ ..]) if !rest.is_empty() => {
                 return self.aggregate(function, options, rest);
@@ -347,8 +382,10 @@ impl Rewriter {
         let name = FUNCTIONS.get((*function as usize).wrapping_sub(1)).ok_or(Refused)?;
         // The engine knows no hidden rows. Only SUBTOTAL can skip other subtotals.
         let mut args = rest.to_vec();
-        match *options as u8 {
-            0 | 1 if *function <= 11.0 => {
+        // A computed array has no subtotals.
+        let options = if is_reference(&rest[0]) { *options as u8 } else { *options as u8 | 4 };
+        match options {
+            0..=3 if *function <= 11.0 => {
                 args.insert(0, Node::NumberKind(*function));
                 return Ok(self.same_function("SUBTOTAL", &args));
             }
@@ -370,7 +407,11 @@ impl Rewriter {
     pub(super) fn as_reference(&mut self, node: Node) -> Rewritten {
         match &node {
             Node::FunctionKind { args, .. } if name_of(&node) == "INDEX" => match &args[..] {
-                [from, row] => Ok(self.fill("OFFSET(_a,_b-1,0,1,1)", &[from.clone(), row.clone()])),
+                [from, row] => {
+                    let in_line = "OFFSET(_a,IF(ROWS(_a)=1,0,_b-1),IF(ROWS(_a)=1,_b-1,0),1,1)";
+                    let parts = [from.clone(), row.clone()];
+                    Ok(self.templates.fill_in_place(in_line, &parts))
+                }
                 [from, row, col] => {
                     Ok(self.fill("OFFSET(_a,_b-1,_c-1,1,1)", &[from.clone(), row.clone(), col.clone()]))
                 }
@@ -408,6 +449,12 @@ pub(super) fn is_reference(node: &Node) -> bool {
         Node::NamedVariableKind { name, .. } => stands_for_cells(name),
         node => matches!(&*name_of(node), "OFFSET" | "INDIRECT"),
     }
+}
+
+/// Returns true if a part is written as a text, or is made from texts.
+fn is_text(node: &Node) -> bool {
+    matches!(node, Node::StringKind(_) | Node::OpConcatenateKind { .. })
+        || matches!(&*name_of(node), "LEFT" | "MID" | "RIGHT" | "TRIM" | "SUBSTITUTE" | "CONCATENATE")
 }
 
 /// Returns true if an array may have logical values among its numbers.

@@ -19,6 +19,7 @@ const PARAMETERS: &[(&str, &str)] = &[
     // logic and information
     ("AND OR XOR ISREF ISFORMULA FORMULATEXT SHEET SHEETS TYPE ISOMITTED AREAS ROW ROWS COLUMN COLUMNS", "r"),
     ("CELL SUBTOTAL", "sr"),
+    ("AGGREGATE", "ssr"),
     // sums and statistics
     ("SUM MAX MIN PRODUCT SUMSQ GCD LCM MULTINOMIAL SUMPRODUCT SUMX2MY2 SUMX2PY2 SUMXMY2 PERCENTOF", "r"),
     ("AVERAGE AVERAGEA COUNT COUNTA COUNTBLANK GEOMEAN HARMEAN AVEDEV DEVSQ KURT SKEW SKEW.P MAXA MINA", "r"),
@@ -125,6 +126,15 @@ pub fn repeats_for_each(function: &str, place: usize) -> bool {
         "SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS" => place > 0 && place.is_multiple_of(2),
         _ => parameter(function, place) != Parameter::Range,
     }
+}
+
+/// Returns true if a function computes this argument as an array, also in a plain formula of a file.
+pub fn takes_array(function: &str, place: usize) -> bool {
+    const OLD: &str = " SUMPRODUCT LOOKUP INDEX SUMX2MY2 SUMX2PY2 SUMXMY2 CORREL PEARSON RSQ SLOPE INTERCEPT STEYX \
+        FORECAST COVAR MODE MDETERM IRR XIRR XNPV ";
+    const NEW: &str = " XLOOKUP XMATCH LET LAMBDA REDUCE ";
+    let is_listed = lists(OLD, function) || lists(NEW, function) || gives_array(function);
+    function == "AGGREGATE" && place == 2 || is_listed && parameter(function, place) == Parameter::Range
 }
 
 /// Returns true if the engine itself returns an array for an array.

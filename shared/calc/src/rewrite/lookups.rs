@@ -6,16 +6,11 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
 use super::arrays::is_reference;
+use super::shape::uncut;
 use super::{Rewriter, Rewritten};
 
 /// Functions that look up a value in a list of cells.
 pub(super) const FUNCTIONS: [&str; 6] = ["MATCH", "LOOKUP", "VLOOKUP", "HLOOKUP", "XLOOKUP", "XMATCH"];
-
-/// Functions that read all cells of the range in which they search.
-pub(super) const SEARCHES: [&str; 5] = ["MATCH", "LOOKUP", "VLOOKUP", "XLOOKUP", "XMATCH"];
-
-/// Last row in the engine.
-const LAST_ROW: i32 = 1_048_576;
 
 /// Returns a template with 1 for each element that has the same kind as `_a` and meets the comparison.
 fn matching(operator: &str) -> String {
@@ -23,56 +18,15 @@ fn matching(operator: &str) -> String {
 }
 
 impl Rewriter {
-    /// Limits searches in whole columns to the used rows. Otherwise the engine would read a million cells for
-    /// each search.
-    pub(super) fn within_used_rows(&mut self, node: &mut Node) {
-        let is_lookup = super::shape::name_of(node) == "LOOKUP";
-        let Node::FunctionKind { args, .. } = node else { return };
-        if let [_, Node::RangeKind { column1, column2, .. }] = &args[..]
-            && column1 == column2
-            && is_lookup
-        {
-            // The column that is searched also has the results.
-            args.push(args[1].clone());
-        }
-        for arg in args {
-            if !is_whole(arg) {
-                continue;
-            }
-            let Node::RangeKind { sheet_index, .. } = arg else { continue };
-            let rows = Node::ReferenceKind {
-                sheet_name: None,
-                sheet_index: self.about_sheets,
-                absolute_row: true,
-                absolute_column: true,
-                row: *sheet_index as i32 + 1,
-                column: 1,
-            };
-            self.reads_used_rows = true;
-            *arg = self.fill("OFFSET(_a,0,0,_b)", &[arg.clone(), rows]);
-        }
-    }
-
-    /// Replaces the name of a sheet in the text of an `INDIRECT` by the engine's name of that sheet.
+    /// Replaces the text of an `INDIRECT` by the engine's form of it. The text may be a name for cells, or
+    /// have the name of a sheet.
     pub(super) fn on_sheet(&mut self, text: &Node) -> Node {
-        if !names_sheet(text) {
-            return text.clone();
-        }
-        let sheets = Node::RangeKind {
-            sheet_name: None,
-            sheet_index: self.about_sheets,
-            absolute_row1: true,
-            absolute_column1: true,
-            row1: 1,
-            column1: 2,
-            absolute_row2: true,
-            absolute_column2: true,
-            row2: self.about_sheets as i32,
-            column2: 3,
-        };
         let name = "SUBSTITUTE(LEFT(_a,FIND(\"!\",_a)-1),\"'\",\"\")";
-        let reference = format!("VLOOKUP({name},_b,2,FALSE)&\"!\"&MID(_a,FIND(\"!\",_a)+1,255)");
-        self.fill(&reference, &[text.clone(), sheets])
+        let sheet = format!("VLOOKUP({name},OFFSET(_b,0,0,{},2),2,FALSE)", self.about_sheets.max(1));
+        let on_sheet = format!("IFERROR({sheet}&\"!\"&MID(_a,FIND(\"!\",_a)+1,255),_a)");
+        let named = format!("VLOOKUP(_a&\"\",OFFSET(_b,0,2,{},2),2,FALSE)", self.names.len());
+        let template = if self.names.is_empty() { on_sheet } else { format!("IFERROR({named},{on_sheet})") };
+        self.fill(&template, &[text.clone(), self.about(1, 2)])
     }
 
     /// Rewrites a call of one of [`FUNCTIONS`] with a single value. Returns `None` if the engine gets it
@@ -101,15 +55,20 @@ impl Rewriter {
                     Some(self.fill("IF(_a>0,_b,IF(_a<0,_c,MATCH(_d,_e,0)))", &parts))
                 }
             },
+            ("LOOKUP", [what, table, results @ ..]) if is_table(table) => {
+                // The longer side is searched. The last row or column has the results, unless they are given.
+                let sides =
+                    [["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"], ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"]];
+                let [across, down] = sides.map(|lines| {
+                    let [list, last] = lines.map(|line| self.fill(line, &args[1..2]));
+                    let place = self.rising(what, &list);
+                    self.fill("INDEX(_a,_b)", &[results.first().cloned().unwrap_or(last), place])
+                });
+                Some(self.fill("IF(COLUMNS(_a)>ROWS(_a),_b,_c)", &[table.clone(), across, down]))
+            }
             ("LOOKUP", [what, list, results]) => {
                 let place = self.rising(what, list);
                 Some(self.fill("INDEX(_a,_b)", &[results.clone(), place]))
-            }
-            ("LOOKUP", [what, Node::RangeKind { row1, row2, column1, column2, .. }])
-                if row1 == row2 || column1 == column2 =>
-            {
-                let place = self.rising(what, &args[1]);
-                Some(self.fill("INDEX(_a,_b)", &[args[1].clone(), place]))
             }
             ("LOOKUP", [what, Node::ArrayKind(rows)]) if rows.len() > 1 && rows[0].len() > 1 => {
                 // The longer side is searched. The last row or column has the results.
@@ -122,7 +81,7 @@ impl Rewriter {
                 let place = self.rising(what, &list);
                 Some(self.fill("INDEX(_a,_b)", &[results, place]))
             }
-            ("LOOKUP", [what, list]) if !is_reference(list) => {
+            ("LOOKUP", [what, list]) => {
                 let place = self.rising(what, list);
                 Some(self.fill("IF(MIN(ROWS(_a),COLUMNS(_a))=1,INDEX(_a,_b),NA())", &[list.clone(), place]))
             }
@@ -239,13 +198,14 @@ impl Rewriter {
         if computed {
             return all;
         }
-        // The engine's search is fast. Its result is right if it has the same kind as the value.
+        // The engine's search is fast, but values of another kind lead it astray. Its result is right if it
+        // and its neighbour below have the kind of the value. "Not found" is right if the first one has it.
         let found = self.fill("MATCH(_a,_b,1)", &parts);
         let parts = [what.clone(), list.clone(), found, all];
-        self.fill(
-            "IF(ISERROR(_c),_c,IF(AND(ISTEXT(INDEX(_b,_c))=ISTEXT(_a),NOT(ISBLANK(INDEX(_b,_c)))),_c,_d))",
-            &parts,
-        )
+        let fits =
+            |at: &str| format!("IFERROR(TYPE(INDEX(_b,{at}))=TYPE(_a),FALSE)*NOT(ISBLANK(INDEX(_b,{at})))");
+        let (first, own, next) = (fits("1"), fits("_c"), fits("MIN(_c+1,ROWS(_b)*COLUMNS(_b))"));
+        self.fill(&format!("IF(IF(ISERROR(_c),{first}+ISERROR(_a),{own}*{next}),_c,_d)"), &parts)
     }
 
     /// Returns the position of the last element that is not less than a value, in a descending list. It is
@@ -262,7 +222,7 @@ impl Rewriter {
     /// Rewrites `DATEVALUE`. The engine reads 13/1/2024 as a day in January, and does not know names of
     /// months.
     pub(super) fn date_of_text(&mut self, text: &Node) -> Rewritten {
-        let with_name = self.date_with_name(text)?;
+        let with_name = self.date_with_name(text);
         let no_month = "IFERROR(AND(FIND(\"/\",_a)<4,VALUE(LEFT(_a,FIND(\"/\",_a)-1))>12),FALSE)";
         Ok(self.fill(
             &format!("IF({no_month},VALUE(\"-\"),IFERROR(DATEVALUE(_a),_b))"),
@@ -270,47 +230,29 @@ impl Rewriter {
         ))
     }
 
-    fn date_with_name(&mut self, text: &Node) -> Rewritten {
-        const WORDS: &str = "TEXTSPLIT(TRIM(SUBSTITUTE(SUBSTITUTE(_a,\",\",\" \"),\"-\",\" \")),\" \")";
-        const MONTH: &str = "MATCH(LEFT(_a,3),{\"jan\",\"feb\",\"mar\",\"apr\",\"may\",\"jun\",\"jul\",\"aug\",\"sep\",\"oct\",\"nov\",\"dec\"},0)";
-        let words = self.fill(WORDS, std::slice::from_ref(text));
-        let mut word = |place: f64| self.fill("INDEX(_a,1,_b)", &[words.clone(), Node::NumberKind(place)]);
-        let (first, second, year) = (word(1.0), word(2.0), word(3.0));
-        let month_first = self.fill("ISERROR(VALUE(_a))", std::slice::from_ref(&first));
-        let month = self.fill("IF(_a,_b,_c)", &[month_first.clone(), first.clone(), second.clone()]);
-        let day = self.fill("VALUE(IF(_a,_c,_b))", &[month_first, first, second]);
-        let number = self.fill(MONTH, std::slice::from_ref(&month));
-        let date = self.fill("DATE(VALUE(_a),_b,_c)", &[year, number, day.clone()]);
-        let whole_name = "LEFT(TEXT(_a+1E-9,\"mmmm\"),LEN(_b))=_b";
-        Ok(self.fill(
-            &format!("IF(AND(DAY(_a)=_c,{whole_name},COLUMNS(_d)=3),_a,VALUE(\"-\"))"),
-            &[date, month, day, words],
-        ))
+    /// Reads a date with the name of its month: `May 3, 2022`, `3-May-22`, `May 2022`, `July1` of this year.
+    fn date_with_name(&mut self, text: &Node) -> Node {
+        const MONTHS: &str =
+            "January February March April May June July August September October November December";
+        const FORM: &str = "^ *(D[ -]?M([ ,-]*Y)?|M[ -]?(D([ ,-]+Y)?|[0-9]{4})) *$";
+        let form =
+            FORM.replace('D', "[0-9]{1,2}").replace('Y', "([0-9]{2}|[0-9]{4})").replace('M', "[A-Za-z]{3,9}");
+        let months = format!("{{\"{}\"}}", MONTHS.replace(' ', "\",\""));
+        let month = format!("MATCH(REGEXEXTRACT(_a,\"[A-Za-z]+\")&\"*\",{months},0)");
+        let first = "VALUE(REGEXEXTRACT(_a,\"[0-9]+\"))";
+        let last = "VALUE(REGEXEXTRACT(TRIM(_a),\"[0-9]+$\"))";
+        let year = format!("IF(REGEXTEST(_a,\"[0-9][^0-9]+[0-9]\"),{last},YEAR(TODAY()))");
+        let day = "LET(_y,DATE(IF(_x<30,_x+2000,_x),_v,_w),IF(DAY(_y)=_w,_y,NA()))";
+        let date = format!("LET(_v,{month},_w,{first},_x,{year},IF(_w>=1900,DATE(_w,_v,1),{day}))");
+        let template = format!("IFERROR(IF(REGEXTEST(_a,\"{form}\"),{date},NA()),VALUE(\"-\"))");
+        self.fill(&template, std::slice::from_ref(text))
     }
 }
 
 /// Returns true if a range has several rows and several columns.
 fn is_table(node: &Node) -> bool {
-    match node {
+    match uncut(node).unwrap_or(node) {
         Node::RangeKind { row1, row2, column1, column2, .. } => row1 != row2 && column1 != column2,
         _ => false,
     }
-}
-
-/// Returns true if the text of an `INDIRECT` has the name of a sheet.
-fn names_sheet(text: &Node) -> bool {
-    match text {
-        Node::StringKind(text) => text.contains('!'),
-        Node::OpConcatenateKind { left, right } => names_sheet(left) || names_sheet(right),
-        Node::FunctionKind { args, .. } => match &*super::shape::name_of(text) {
-            "ADDRESS" => args.len() == 5,
-            _ => args.iter().any(names_sheet),
-        },
-        _ => false,
-    }
-}
-
-/// Returns true if a range consists of whole columns.
-fn is_whole(node: &Node) -> bool {
-    matches!(node, Node::RangeKind { row1: 1, row2: LAST_ROW, absolute_row1: true, absolute_row2: true, .. })
 }

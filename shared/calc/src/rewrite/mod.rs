@@ -10,7 +10,7 @@
 //! - [`arrays`]: functions for single values that get arrays, and sums over arrays.
 //! - [`comparisons`]: `=`, `<` and similar operators, and `SORT`.
 //! - [`criteria`]: `COUNTIF` and similar functions.
-//! - [`lookups`]: searches in lists.
+//! - [`lookups`]: searches in lists. [`whole_columns`]: `A:A`. [`names`]: names for formulas.
 //! - [`texts`]: numbers that become texts: `&`, `TEXT`. [`number_format`] parses a format.
 //! - [`cancellation`]: the rounding error of numbers that cancel out.
 //! - [`functions`], [`shape`]: properties of functions, and of parts of a formula.
@@ -26,9 +26,9 @@ use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 
 use self::cancellation::may_leave;
-use self::children::each_child;
 use self::shape::{Shape, is_cheap, shape};
 use self::template::Templates;
+use super::input::ABOUT_SHEETS;
 
 mod arrays;
 mod cancellation;
@@ -38,13 +38,16 @@ mod criteria;
 pub(super) mod functions;
 mod groups;
 mod lookups;
+mod names;
 mod number_format;
 mod rules;
 mod shape;
 mod template;
 mod texts;
+mod whole_columns;
 
 pub(super) use self::cancellation::leaving;
+pub(super) use self::children::each_child;
 pub(super) use self::groups::has_groups;
 pub(super) use self::shape::name_of;
 
@@ -59,6 +62,8 @@ pub(super) struct Rewriter {
     about_sheets: u32,
     /// True if a formula reads the numbers of used rows.
     reads_used_rows: bool,
+    /// What each name stands for, by the name in lower case. `None` for a function.
+    names: HashMap<String, Option<Node>>,
 }
 
 /// The engine has no right value for a formula, and no equal formula is known.
@@ -73,7 +78,8 @@ impl Rewriter {
         let about_sheets = sheets.len().saturating_sub(1) as u32;
         let parser = new_parser_english(sheets, Vec::new(), HashMap::new());
         let templates = Templates::new();
-        Rewriter { templates, parser, variables: Shape::Unsure, about_sheets, reads_used_rows: false }
+        let names = HashMap::new();
+        Rewriter { templates, parser, variables: Shape::Unsure, about_sheets, reads_used_rows: false, names }
     }
 
     /// Returns true if a formula reads the number of used rows.
@@ -88,7 +94,9 @@ impl Rewriter {
             return false;
         }
         self.variables = Shape::Unsure;
-        let rewritten = self.part((**formula).clone()).unwrap_or(Node::ErrorKind(Error::NIMPL));
+        let mut resolved = (**formula).clone();
+        self.resolve_names(&mut resolved);
+        let rewritten = self.part(resolved).unwrap_or(Node::ErrorKind(Error::NIMPL));
         let shape = self.shape(&rewritten);
         if rewritten == **formula {
             return shape == Shape::Many;
@@ -97,16 +105,14 @@ impl Rewriter {
         shape != Shape::One
     }
 
-    /// Does the same for a function that has a name, given as text. Returns `None` for all other names.
-    pub(super) fn rewrite_name(&mut self, formula: &str, cell: &CellReferenceRC) -> Option<String> {
-        let function = self.parser.parse(formula, cell);
-        if !matches!(function, Node::LambdaDefKind { .. }) {
-            return None;
-        }
+    /// Does the same for a function that has a name, given as text.
+    pub(super) fn rewrite_function(&mut self, formula: &str, cell: &CellReferenceRC) -> String {
+        let mut function = self.parser.parse(formula, cell);
+        self.resolve_names(&mut function);
         self.variables = Shape::Unsure;
         let mut rewritten = self.part(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
         self.keep_groups(&mut rewritten);
-        Some(to_english_string(&rewritten, cell))
+        to_english_string(&rewritten, cell)
     }
 
     fn part(&mut self, mut node: Node) -> Rewritten {
@@ -115,6 +121,16 @@ impl Rewriter {
             && let Some(whole) = self.before_parts(&name, args)?
         {
             return self.part(whole);
+        }
+        if let Node::FunctionKind { args, .. } | Node::NamedFunctionKind { args, .. } = &node
+            && let Some(cut) = self.within_used_rows(&name, args)
+        {
+            return self.part(cut);
+        }
+        if let Node::OpRangeKind { left, right } = &mut node {
+            for end in [left, right] {
+                **end = self.as_reference((**end).clone())?;
+            }
         }
         let outside = self.variables;
         let mut refused = false;
@@ -146,12 +162,21 @@ impl Rewriter {
                 left: Box::new(self.as_text(*left)),
                 right: Box::new(self.as_text(*right)),
             }),
-            Node::OpRangeKind { left, right } => {
-                let (left, right) = (self.as_reference(*left)?, self.as_reference(*right)?);
-                Ok(Node::OpRangeKind { left: Box::new(left), right: Box::new(right) })
-            }
             Node::FunctionKind { .. } | Node::NamedFunctionKind { .. } => self.function(&name, node),
             node => Ok(node),
+        }
+    }
+
+    /// Returns a reference to a cell of the sheet about the others. Both numbers count from 1.
+    fn about(&self, row: i32, column: i32) -> Node {
+        let (sheet_name, sheet_index) = (Some(ABOUT_SHEETS.to_owned()), self.about_sheets);
+        Node::ReferenceKind {
+            sheet_name,
+            sheet_index,
+            absolute_row: true,
+            absolute_column: true,
+            row,
+            column,
         }
     }
 

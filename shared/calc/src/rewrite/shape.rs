@@ -7,6 +7,9 @@ use ironcalc_base::language::get_default_language;
 use super::functions::{self, Kind, Parameter};
 use super::template::own_variable;
 
+/// Last row in the engine.
+pub(super) const LAST_ROW: i32 = 1_048_576;
+
 /// Returns the name of a function in capitals, or an empty text for other parts.
 pub(crate) fn name_of(node: &Node) -> String {
     match node {
@@ -66,6 +69,7 @@ pub(super) fn shape(node: &Node, variables: Shape) -> Shape {
         | Node::OpPowerKind { left, right }
         | Node::CompareKind { left, right, .. } => of(left).and(of(right)),
         Node::UnaryKind { right, .. } => of(right),
+        Node::FunctionKind { .. } if uncut(node).is_some() => Shape::Many,
         Node::FunctionKind { args, .. } => of_function(&name_of(node), args, &of),
         _ => Shape::One,
     }
@@ -74,7 +78,7 @@ pub(super) fn shape(node: &Node, variables: Shape) -> Shape {
 fn of_function(name: &str, args: &[Node], of: &dyn Fn(&Node) -> Shape) -> Shape {
     match (name, args) {
         ("IF", [condition, then, rest @ ..]) => match of(condition) {
-            Shape::One => rest.first().map_or(of(then), |other| of(then).or(of(other))),
+            Shape::One => of(then).or(rest.first().map_or(Shape::One, of)),
             shape => shape,
         },
         ("IFERROR" | "IFNA", [value, other]) => match of(value) {
@@ -183,4 +187,31 @@ fn cost(node: &Node) -> usize {
 
 fn is_single(node: &Node) -> bool {
     !matches!(node, Node::RangeKind { .. } | Node::ArrayKind(_) | Node::DefinedNameKind(_))
+}
+
+/// Returns the sheet of a range that consists of whole columns.
+pub(super) fn sheet_of_whole(node: &Node) -> Option<u32> {
+    match node {
+        Node::RangeKind {
+            sheet_index,
+            row1: 1,
+            row2: LAST_ROW,
+            absolute_row1: true,
+            absolute_row2: true,
+            ..
+        } => Some(*sheet_index),
+        _ => None,
+    }
+}
+
+/// Returns the whole columns that a part was cut from.
+pub(super) fn uncut(node: &Node) -> Option<&Node> {
+    let Node::FunctionKind { args, .. } = node else { return None };
+    match &args[..] {
+        [whole, Node::NumberKind(0.0), Node::NumberKind(0.0), _] if name_of(node) == "OFFSET" => {
+            sheet_of_whole(whole).map(|_| whole).or_else(|| uncut(whole))
+        }
+        [first, _, Node::NumberKind(0.0)] if name_of(node) == "OFFSET" => uncut(first),
+        _ => None,
+    }
 }

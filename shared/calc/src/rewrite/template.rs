@@ -75,7 +75,12 @@ impl Templates {
                 text = format!("LET({name},{place},{})", text.replace(place, &name));
             }
         }
-        let mut node = self.parser.parse(&text, &self.cell);
+        self.fill_in_place(&text, parts)
+    }
+
+    /// Fills a template that defines no names. Each part is computed wherever it stands.
+    pub(super) fn fill_in_place(&mut self, template: &str, parts: &[Node]) -> Node {
+        let mut node = self.parser.parse(template, &self.cell);
         debug_assert!(!matches!(node, Node::ParseErrorKind { .. }), "{template}: {node:?}");
         put_in(&mut node, parts);
         node

@@ -1,0 +1,86 @@
+//! Names for formulas. The engine knows only names of cells and of functions. So each other name is replaced
+//! by what it stands for. The other rules and the dependency graph then see the cells behind it too.
+
+use ironcalc_base::expressions::parser::Node;
+use ironcalc_base::expressions::token::Error;
+use ironcalc_base::expressions::types::CellReferenceRC;
+
+use super::children::each_child;
+use super::shape::Shape;
+use super::template::own_variable;
+use super::{Rewriter, name_of};
+
+/// Most parts that names add to one formula. Names that each use the next one twice would double it.
+const PARTS_MAX: usize = 20_000;
+
+/// Deepest part of a formula in which a name is replaced. A name may use itself.
+const DEPTH_MAX: usize = 128;
+
+impl Rewriter {
+    /// Learns a name. Returns true if it is a function, which the engine must get.
+    pub(crate) fn define(&mut self, name: &str, formula: &str, cell: &CellReferenceRC) -> bool {
+        let node = self.parser.parse(&format!("({formula})"), cell);
+        let is_function = matches!(node, Node::LambdaDefKind { .. });
+        self.names.insert(name.to_lowercase(), (!is_function).then_some(node));
+        is_function
+    }
+
+    /// Replaces the names in a formula.
+    pub(super) fn resolve_names(&self, formula: &mut Node) {
+        if !self.names.is_empty() {
+            self.resolve(formula, &[], 0, &mut PARTS_MAX.clone());
+        }
+    }
+
+    fn resolve(&self, node: &mut Node, bound: &[String], depth: usize, left: &mut usize) {
+        *left = left.saturating_sub(1);
+        if let Node::NamedVariableKind { name, .. } = node {
+            let name = name.to_lowercase();
+            let Some(Some(named)) = self.names.get(&name).filter(|_| !bound.contains(&name)) else { return };
+            *node =
+                if depth < DEPTH_MAX && *left > 0 { named.clone() } else { Node::ErrorKind(Error::NIMPL) };
+            return self.resolve(node, &[], depth + 1, left);
+        }
+        let bound = [bound, &variables(node)].concat();
+        each_child(node, &mut |child| self.resolve(child, &bound, depth + 1, left));
+    }
+
+    /// Returns false if a rewritten formula has a function, a name or a form that the engine does not know.
+    pub(crate) fn knows(&self, node: &mut Node, bound: &[String]) -> bool {
+        let is_offset = name_of(node) == "OFFSET";
+        let mut knows = match node {
+            // The engine has no arrays of ranges.
+            Node::FunctionKind { args, .. } if is_offset => {
+                args.iter().skip(1).all(|arg| self.shape(arg) != Shape::Many)
+            }
+            Node::ParseErrorKind { .. } | Node::ErrorKind(Error::NIMPL) => false,
+            Node::NamedVariableKind { name, .. } | Node::NamedFunctionKind { name, .. } => {
+                let name = name.to_lowercase();
+                own_variable(&name).is_some() || bound.contains(&name) || self.names.contains_key(&name)
+            }
+            _ => true,
+        };
+        let bound = [bound, &variables(node)].concat();
+        each_child(node, &mut |child| knows = knows && self.knows(child, &bound));
+        knows
+    }
+}
+
+/// Returns the names that a `LET` or a `LAMBDA` defines, in lower case.
+fn variables(node: &Node) -> Vec<String> {
+    match node {
+        // The engine shows the name of a parameter only in its debug output.
+        Node::LambdaDefKind { parameters, .. } => {
+            let name = |parameter| Some(format!("{parameter:?}").split('"').nth(1)?.to_lowercase());
+            parameters.iter().filter_map(name).collect()
+        }
+        Node::FunctionKind { args, .. } if name_of(node) == "LET" => {
+            let name = |pair: &[Node]| match pair {
+                [Node::NamedVariableKind { name, .. }, _] => Some(name.to_lowercase()),
+                _ => None,
+            };
+            args.chunks(2).filter_map(name).collect()
+        }
+        _ => Vec::new(),
+    }
+}
