@@ -46,7 +46,7 @@ pub struct Flags {
     /// Kind of DOCUMENT if it is new: text or sheet
     #[arg(long, default_value = "text")]
     kind: Kind,
-    /// Open a file as a new document: md, txt, html, docx, xlsx, ods, csv, tsv, or a zip or folder of notes
+    /// Open as a new document: md, txt, html, docx, xlsx, xls, ods, csv, tsv, or a zip or folder of notes
     // The menu of a desktop gives the flag without a file.
     #[arg(long, value_name = "FILE", num_args = 0..=1, conflicts_with = "document")]
     import: Option<PathBuf>,
@@ -57,7 +57,7 @@ pub struct Flags {
 pub enum Task {
     /// Make a spreadsheet file from another one
     Convert {
-        /// A file in xlsx, ods, csv or tsv
+        /// A file in xlsx, xls, xlsb, ods, csv or tsv
         file: String,
         /// The new file. Its name ends with .xlsx, .csv or .tsv
         new_file: String,

@@ -23,7 +23,8 @@ use crate::ui::named::named;
 
 /// Names of the files that can be opened.
 const TEXTS: [&str; 3] = ["csv", "tsv", "tab"];
-const OTHERS: [&str; 10] = ["xlsx", "xlsm", "ods", "md", "markdown", "txt", "html", "htm", "docx", "zip"];
+const OTHERS: [&str; 12] =
+    ["xlsx", "xlsm", "xls", "xlsb", "ods", "md", "markdown", "txt", "html", "htm", "docx", "zip"];
 
 /// Encodings to choose from. A guessed one is added.
 const ENCODINGS: [&str; 6] =

@@ -113,12 +113,12 @@ fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
     run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
     let file = |name: &str| folder.path().join(name);
     fs::create_dir(file("office")).unwrap();
-    for format in ["xlsx", "ods", "csv"] {
+    for format in ["xlsx", "xls", "ods", "csv"] {
         office::convert(format, &[&file("arrays.xlsx")], &file("office"));
     }
     let theirs = fs::read_to_string(file("office/arrays.csv")).unwrap();
     assert!(theirs.contains("5,,10,12,6,6,3,3\n90,"), "{theirs}");
-    for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.ods"] {
+    for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.xls", "office/arrays.ods"] {
         let made = import(&stage.service, "title=Arrays", &fs::read(file(name)).unwrap());
         let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
         assert_eq!(request(&stage.service, "GET", &path, None).body, theirs, "{name}");

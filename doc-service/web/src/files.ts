@@ -7,7 +7,7 @@ import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
 
 /** Endings of the names of files that can be opened. */
-const ENDINGS = '.md,.markdown,.txt,.html,.htm,.docx,.zip,.xlsx,.xlsm,.ods,.csv,.tsv,.tab'
+const ENDINGS = '.md,.markdown,.txt,.html,.htm,.docx,.zip,.xlsx,.xlsm,.xls,.xlsb,.ods,.csv,.tsv,.tab'
 
 /** Most bytes of a folder of notes: `FILE_BYTES_MAX` of the service. */
 const FOLDER_BYTES_MAX = 32 * 2 ** 20

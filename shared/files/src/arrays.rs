@@ -25,14 +25,22 @@ pub(super) struct Arrays {
 impl Arrays {
     /// Adds the range that the formula in its first cell fills.
     pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
-        if range.cells() > 1 {
-            self.cells = self.cells.saturating_add(range.cells());
-            self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
-        }
+        self.cells = self.cells.saturating_add(range.cells());
+        self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
         if self.cells > SHEET_CELLS_MAX {
             return Err(FileError::TooLarge("it has too many cells of array formulas".to_owned()));
         }
         Ok(())
+    }
+
+    /// Returns true if the formula in this cell is an array formula.
+    pub(super) fn has(&self, at: Position) -> bool {
+        self.ranges.contains_key(&at)
+    }
+
+    /// Returns the cells whose formulas spill as far as their results reach.
+    pub(super) fn dynamic(&self) -> Vec<Position> {
+        self.ranges.iter().filter(|(_, (_, is_fixed))| !is_fixed).map(|(at, _)| *at).collect()
     }
 
     /// Makes room for the formulas, and returns their ranges. The values of one that could not be kept stay.
@@ -56,7 +64,7 @@ impl Arrays {
             covered.extend(range.positions().skip(1));
         }
         cells.retain(|cell| !covered.contains(&cell.at));
-        self.ranges.values().map(|(range, _)| *range).collect()
+        self.ranges.values().map(|(range, _)| *range).filter(|range| range.cells() > 1).collect()
     }
 }
 

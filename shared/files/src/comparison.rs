@@ -4,17 +4,21 @@
 //! formula may give another value here without any error. The comparison finds these cells, whatever the
 //! reason is.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::thread;
 
 use rustidocs_calc::evaluator::Computed;
-use rustidocs_calc::{Input, Value, WorkbookInput};
+use rustidocs_calc::ironcalc::IronCalc;
+use rustidocs_calc::{Engine, Input, STACK_BYTES, Value, WorkbookInput};
+use rustidocs_sheet::formula::scan::{Piece, scan};
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedWorkbook};
-use rustidocs_sheet::{Edit, Position, SheetDocument, Typed};
+use rustidocs_sheet::{CellRange, Edit, Position, SheetDocument, Typed};
 use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 
 use super::export::compute;
 use super::losses::{Losses, Lost};
+use super::xlsx::formula::{intersected, names_of_ranges};
 
 /// Author of the notes.
 const AUTHOR: &str = "Import";
@@ -28,18 +32,51 @@ const TOLERANCE: f64 = 1e-9;
 /// One second, days. Files may have times without its parts.
 const SECOND: f64 = 1.0 / 86_400.0;
 
-/// Computes a document that was made from `book`. Formulas with other values are counted, and the first ones
-/// get a note.
+/// A formula that cannot be computed, so that its cell keeps the value of the file: sheet, cell and formula.
+pub(super) type Kept = (usize, Position, String);
+
+/// The formulas that have other values than in the file.
+#[derive(Default)]
+pub(super) struct Comparison {
+    differences: BTreeMap<(usize, Position), Difference>,
+    /// True if the values were not computed in time.
+    has_failed: bool,
+}
+
+/// The reason why a value differs.
+#[derive(Clone, Copy, PartialEq)]
+enum Difference {
+    /// The formula has a function, a name or a form that is unknown here.
+    Unknown,
+    /// Its result has more cells than it fills in the file.
+    Larger,
+    Other,
+}
+
+/// Computes a document that was made from `book`, and compares its values. The first formulas that differ get
+/// a note, and so do the first cells that have lost theirs.
 pub(super) fn compare(
     book: &ImportedWorkbook,
+    kept: &[Kept],
     document: &mut SheetDocument,
     edit: &mut Edit,
-    losses: &mut Losses,
-) {
-    if !book.has_values() {
-        return;
-    }
+) -> Comparison {
     let mut input = WorkbookInput::of(document.workbook());
+    let mut note = |place: usize, at: Position, text: String| {
+        let sheet = document.workbook().sheets().get(place).map(|sheet| sheet.id().clone());
+        let noted = sheet.and_then(|sheet| document.write_note(&sheet, at, AUTHOR, &text).ok());
+        edit.updates.extend(noted.into_iter().flat_map(|noted| noted.updates));
+    };
+    for (place, at, formula) in kept.iter().take(FILE_NOTED_FORMULAS_MAX) {
+        note(
+            *place,
+            *at,
+            format!("This value is from the file. Its formula cannot be computed here: {formula:.500}"),
+        );
+    }
+    if !book.has_values() {
+        return Comparison::default();
+    }
     let mut theirs: HashMap<(usize, Position), (&Typed, usize)> = HashMap::new();
     for (place, (sheet, ours)) in book.sheets.iter().zip(&mut input.sheets).enumerate() {
         for ImportedCell { at, value, formula } in &sheet.cells {
@@ -51,14 +88,15 @@ pub(super) fn compare(
             }
         }
         for range in &sheet.arrays {
-            let first = (place, Position { row: range.first_row, col: range.first_col });
-            theirs.entry(first).and_modify(|(_, cells)| *cells = range.cells());
+            theirs.entry((place, first(range))).and_modify(|(_, cells)| *cells = range.cells());
         }
     }
-    let Some(outcome) = compute(&Arc::new(input), FILE_COMPARISON_SECONDS_MAX) else {
-        return losses.add(Lost::UncomparedValues, 1);
+    let input = Arc::new(input);
+    let Some(outcome) = compute(&input, FILE_COMPARISON_SECONDS_MAX) else {
+        return Comparison { has_failed: true, ..Comparison::default() };
     };
     let key = |cell: &Computed| (cell.sheet, Position { row: cell.row, col: cell.col });
+    let mut differences = BTreeMap::new();
     // The cells that a formula fills come one after the other.
     for filled in outcome.values.chunk_by(|_, next| !theirs.contains_key(&key(next))) {
         let (place, at) = key(&filled[0]);
@@ -68,14 +106,109 @@ pub(super) fn compare(
             (false, _) => format!("filled {cells} {}", if *cells == 1 { "cell" } else { "cells" }),
             _ => continue,
         };
-        losses.add(Lost::Values, 1);
-        let sheet = document.workbook().sheets().get(place).map(|sheet| sheet.id().clone());
-        if let Some(sheet) = sheet.filter(|_| losses.count(Lost::Values) <= FILE_NOTED_FORMULAS_MAX) {
-            let text = format!("In the file, this formula {words}.");
-            let noted = document.write_note(&sheet, at, AUTHOR, &text);
-            edit.updates.extend(noted.into_iter().flat_map(|noted| noted.updates));
+        let is_larger =
+            filled.len() > *cells || matches!(&filled[0].value, Value::Error(error) if error == "#SPILL!");
+        differences.insert((place, at), if is_larger { Difference::Larger } else { Difference::Other });
+        if differences.len() <= FILE_NOTED_FORMULAS_MAX {
+            note(place, at, format!("In the file, this formula {words}."));
         }
     }
+    mark_unknown(Arc::unwrap_or_clone(input), &mut differences);
+    Comparison { differences, has_failed: false }
+}
+
+/// Finds the differing formulas that the engine does not know. The others may only depend on them.
+fn mark_unknown(mut input: WorkbookInput, differences: &mut BTreeMap<(usize, Position), Difference>) {
+    if differences.is_empty() {
+        return;
+    }
+    for (place, sheet) in input.sheets.iter_mut().enumerate() {
+        sheet.cells.retain(|(row, col), _| {
+            differences.contains_key(&(place, Position { row: *row as usize, col: *col as usize }))
+        });
+    }
+    let mark = || {
+        let mut engine = IronCalc::new().ok()?;
+        engine.load(&input).ok()?;
+        let unknown = differences.iter_mut().filter(|((place, at), _)| !engine.knows(*place, at.row, at.col));
+        unknown.for_each(|(_, difference)| *difference = Difference::Unknown);
+        Some(())
+    };
+    // Without this thread, the cells are still told as differing.
+    thread::scope(|scope| {
+        drop(thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, mark).map(|it| it.join()))
+    });
+}
+
+/// The changes that are tried for formulas with other values.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Remedy {
+    /// A result is cut to the size that it has in the file.
+    Cut,
+    /// For a file that does not tell its array formulas: ranges in the place of one value get `@`. Calamine
+    /// also loses parts of some references. So a formula that differs by itself gives way to its value.
+    Intersect,
+    /// Each formula gives way to its value.
+    KeepValues,
+}
+
+impl Comparison {
+    /// Changes formulas that differ. Those that are unknown here give way to their values, and are added to
+    /// `kept`. Returns true if anything has changed.
+    pub(super) fn mend(&self, book: &mut ImportedWorkbook, remedy: Remedy, kept: &mut Vec<Kept>) -> bool {
+        let (ranges, mut is_changed) = (names_of_ranges(&book.names), false);
+        let names: Vec<String> = book.sheets.iter().map(|sheet| sheet.name.clone()).collect();
+        for (place, sheet) in book.sheets.iter_mut().enumerate().filter(|_| !self.differences.is_empty()) {
+            let sizes: HashMap<Position, CellRange> =
+                sheet.arrays.iter().map(|it| (first(it), *it)).collect();
+            for cell in &mut sheet.cells {
+                let Some(difference) = self.differences.get(&(place, cell.at)) else { continue };
+                let Some(formula) = cell.formula.clone() else { continue };
+                let (body, size) = (formula.trim_start_matches('='), sizes.get(&cell.at));
+                cell.formula = match (difference, remedy) {
+                    // The other cells of an array have given up their values.
+                    (Difference::Unknown, _) | (_, Remedy::KeepValues) if size.is_none() => None,
+                    (_, Remedy::Intersect) => Some(intersected(&formula, &ranges)).filter(|new| {
+                        *new != formula || self.reads_difference(&formula, (place, cell.at), &names)
+                    }),
+                    (Difference::Larger, _) if sheet.dynamic_arrays.binary_search(&cell.at).is_err() => {
+                        Some(match size {
+                            Some(range) => format!("=TAKE({body},{},{})", range.rows(), range.cols()),
+                            None => format!("=INDEX({body},1,1)"),
+                        })
+                    }
+                    _ => continue,
+                };
+                is_changed |= cell.formula.as_ref() != Some(&formula);
+                kept.extend(cell.formula.is_none().then_some((place, cell.at, formula)));
+            }
+        }
+        is_changed
+    }
+
+    /// Returns true if the formula in a cell refers to another cell that differs. `names` are those of the
+    /// sheets.
+    fn reads_difference(&self, formula: &str, own: (usize, Position), names: &[String]) -> bool {
+        scan(formula).unwrap_or_default().iter().any(|piece| {
+            let Piece::Reference { sheet, target, .. } = piece else { return false };
+            let place =
+                sheet.as_ref().and_then(|name| names.iter().position(|it| it == name)).unwrap_or(own.0);
+            let range = CellRange::from(target);
+            let rest = self.differences.range((place, first(&range))..).map(|(cell, _)| *cell);
+            let mut near = rest.take_while(|(sheet, at)| *sheet == place && at.row <= range.last_row);
+            near.any(|cell| cell != own && range.contains((cell.1.row, cell.1.col)))
+        })
+    }
+
+    /// Adds the differences to the losses.
+    pub(super) fn count(&self, losses: &mut Losses) {
+        losses.add(Lost::Values, self.differences.len());
+        losses.add(Lost::UncomparedValues, usize::from(self.has_failed));
+    }
+}
+
+fn first(range: &CellRange) -> Position {
+    Position { row: range.first_row, col: range.first_col }
 }
 
 fn constant(value: &Typed) -> Input {

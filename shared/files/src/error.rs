@@ -6,11 +6,16 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum FileError {
     /// It is neither a spreadsheet nor a text.
-    #[error("this file cannot be read: use xlsx, ods, csv or tsv, or md, txt, html, docx or a zip of notes")]
+    #[error(
+        "this file cannot be read: use xlsx, xls, ods, csv or tsv, or md, txt, html, docx or a zip of notes"
+    )]
     Unknown,
-    /// It has the form of Office 97, or is encrypted, which looks the same.
-    #[error("this file has a password, or is older than 2007: save it as xlsx or docx without a password")]
+    /// The workbook is encrypted.
+    #[error("this file is locked: save it without a password")]
     Locked,
+    /// The text has the form of Office 97, or is encrypted, which looks the same.
+    #[error("this file has a password, or is older than 2007: save it as docx without a password")]
+    LockedOrOld,
     /// It cannot be understood. The text says what is wrong.
     #[error("the file is damaged: {0}")]
     Damaged(String),

@@ -1,13 +1,17 @@
 //! Makes a new document from a file.
 
+use rustidocs_sheet::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{EditError, Locale, SheetDocument};
 use serde::{Deserialize, Serialize};
+use shared::limits::FILE_SECONDS_MAX;
 use shared::protocol::state_vector::ClientId;
+use shared::rt::time::Instant;
 
-use super::comparison::compare;
+use super::comparison::{Comparison, Kept, Remedy, compare};
 use super::losses::{Losses, Lost};
+use super::package::{Package, damaged};
 use super::text::{self, TextForm};
-use super::{FileError, Format, ods, package, xlsx};
+use super::{FileError, binary, ods, xlsx};
 
 /// First bytes of a zip file.
 const ZIP: &[u8] = b"PK";
@@ -37,22 +41,44 @@ pub struct Imported {
 ///
 /// # Errors
 ///
-/// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted or in the old
-/// Excel format, [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a
-/// limit.
+/// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
+/// [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a limit.
 pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Imported, FileError> {
     let locale = Locale::named(&options.locale);
-    let (book, mut losses) = match format_of(file)? {
-        Format::Xlsx => xlsx::read(file, &locale)?,
-        Format::Ods => ods::read(file, &locale)?,
-        Format::Csv | Format::Tsv => text::read(file, options.text.as_ref(), &locale)?,
+    let (kind, began) = (kind_of(file)?, Instant::now());
+    let (mut book, mut losses) = match kind {
+        Kind::Xlsx => xlsx::read(file, &locale)?,
+        Kind::Xls => binary::read_xls(file, &locale)?,
+        Kind::Xlsb => binary::read_xlsb(file, &locale)?,
+        Kind::Ods => ods::read(file, &locale)?,
+        Kind::Text => text::read(file, options.text.as_ref(), &locale)?,
     };
     if book.sheets.is_empty() {
         return Err(FileError::Damaged("it has no sheet".to_owned()));
     }
-    let document = SheetDocument::new(client).map_err(|bad| FileError::Damaged(bad.to_string()))?;
-    let (updates, not_taken) =
-        document.import(&book, |document, edit| compare(&book, document, edit, &mut losses))?;
+    let mut kept = Vec::new();
+    let make = |book: &ImportedWorkbook, kept: &[Kept]| {
+        let (mut comparison, document) =
+            (Comparison::default(), SheetDocument::new(client).map_err(damaged)?);
+        let made =
+            document.import(book, |document, edit| comparison = compare(book, kept, document, edit))?;
+        Ok::<_, FileError>((made, comparison))
+    };
+    let (mut made, mut comparison) = make(&book, &kept)?;
+    let remedies: &[Remedy] = match kind {
+        Kind::Xls | Kind::Xlsb => &[Remedy::Intersect, Remedy::KeepValues],
+        Kind::Xlsx | Kind::Ods | Kind::Text => &[Remedy::Cut],
+    };
+    for remedy in remedies {
+        // Each try takes as long as the first one. A large file must still open in time.
+        if began.elapsed().as_secs() < FILE_SECONDS_MAX / 3 && comparison.mend(&mut book, *remedy, &mut kept)
+        {
+            (made, comparison) = make(&book, &kept)?;
+        }
+    }
+    let (updates, not_taken) = made;
+    comparison.count(&mut losses);
+    losses.add(Lost::Formulas, kept.len());
     losses.add(Lost::Formulas, not_taken.formulas);
     losses.add(Lost::Names, not_taken.names);
     losses.add(Lost::Notes, not_taken.notes);
@@ -62,20 +88,31 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     Ok(Imported { updates, losses })
 }
 
-/// Finds the format of a file from its content, because names may lie.
-fn format_of(file: &[u8]) -> Result<Format, FileError> {
+/// A kind of file that can be read.
+#[derive(Clone, Copy)]
+enum Kind {
+    Xlsx,
+    Xls,
+    Xlsb,
+    Ods,
+    Text,
+}
+
+/// Finds the kind of a file from its content, because names may lie.
+fn kind_of(file: &[u8]) -> Result<Kind, FileError> {
     if file.starts_with(COMPOUND) {
-        return Err(FileError::Locked);
+        return Ok(Kind::Xls);
     }
     if file.starts_with(ZIP) {
-        let package = package::Package::open(file)?;
-        return match (package.has("xl/"), package.has("content.xml")) {
-            (_, true) => Ok(Format::Ods),
-            (true, false) => Ok(Format::Xlsx),
-            (false, false) => Err(FileError::Unknown),
-        };
+        let package = Package::open(file)?;
+        let kinds = [("content.xml", Kind::Ods), ("xl/workbook.bin", Kind::Xlsb), ("xl/", Kind::Xlsx)];
+        return kinds
+            .iter()
+            .find(|(part, _)| package.has(part))
+            .map(|(_, kind)| *kind)
+            .ok_or(FileError::Unknown);
     }
-    if is_binary(file) { Err(FileError::Unknown) } else { Ok(Format::Csv) }
+    if is_binary(file) { Err(FileError::Unknown) } else { Ok(Kind::Text) }
 }
 
 /// Binary files have zeros soon. UTF-16 has them too, and begins with a mark.

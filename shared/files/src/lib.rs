@@ -1,5 +1,5 @@
-//! Files of other programs: xlsx, ods, csv and tsv for sheets, and in [`prose`] Markdown, HTML and docx for
-//! texts.
+//! Files of other programs: xlsx, xls, xlsb, ods, csv and tsv for sheets, and in [`prose`] Markdown, HTML and
+//! docx for texts.
 //!
 //! A file may be damaged or hostile. So a service or a window calls [`process::read`], which reads it in a
 //! separate process with limited memory and time.
@@ -24,6 +24,7 @@
 //! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
 //! - [`losses`]: parts of a file or document that the other one cannot keep. `error`: the error.
 //! - `package`: files inside a zip file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
+//!   `binary`: reads xls and xlsb.
 //! - `date_time`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
 //! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
@@ -32,6 +33,7 @@
 //! and all of these.
 
 mod arrays;
+mod binary;
 mod comparison;
 pub mod convert;
 mod date_time;
@@ -99,3 +101,5 @@ impl Format {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod workbook_tests;

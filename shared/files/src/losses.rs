@@ -40,6 +40,8 @@ pub enum Lost {
     Links,
     /// Pivot tables. Their values stay.
     PivotTables,
+    /// Tables. Their cells stay, and formulas refer to them by addresses.
+    Tables,
     /// Macros.
     Macros,
     /// Protection of cells.
@@ -52,6 +54,10 @@ pub enum Lost {
     RichTexts,
     /// Looks of cells, in a file from which only values and formulas are read.
     Looks,
+    /// Everything but values, formulas and names, in a file of which nothing else can be read.
+    AllButCells,
+    /// Sheets of which no formula can be read. Their cells have the values.
+    SheetFormulas,
     /// Formulas that cannot be kept. Their cells have the values.
     Formulas,
     /// Values of formulas that give others here. The first cells have a note with that of the file.
@@ -151,6 +157,10 @@ impl Lost {
                 "{count} pivot table (its values stay)",
                 "{count} pivot tables (their values stay)",
             ),
+            Lost::Tables => msgid_plural(
+                "{count} table (it is a plain range here)",
+                "{count} tables (they are plain ranges here)",
+            ),
             Lost::HiddenSheets => {
                 msgid_plural("{count} hidden sheet is shown", "{count} hidden sheets are shown")
             }
@@ -197,6 +207,13 @@ impl Lost {
             Lost::CutRanges => msgid_plural("{count} large range is cut", "{count} large ranges are cut"),
             Lost::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
             Lost::Files => msgid_plural("{count} other file", "{count} other files"),
+            Lost::SheetFormulas => msgid_plural(
+                "the formulas of {count} sheet (their values stay)",
+                "the formulas of {count} sheets (their values stay)",
+            ),
+            Lost::AllButCells => {
+                uncounted(msgid("formats, widths, charts, pictures and notes (only xlsx brings them)"))
+            }
             Lost::Macros => uncounted(msgid("macros")),
             Lost::Protection => uncounted(msgid("protection of cells")),
             Lost::Fonts => uncounted(msgid("fonts and sizes of letters")),

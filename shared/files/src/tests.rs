@@ -19,14 +19,14 @@ fn at(name: &str) -> Position {
     Position::named(name).unwrap()
 }
 
-fn file(document: &SheetDocument, format: Format) -> export::Exported {
+pub(super) fn file(document: &SheetDocument, format: Format) -> export::Exported {
     let mut evaluator = EvaluatorClient::spawn_with(None, || {}).unwrap();
     evaluator.load(document.workbook());
     let values = evaluator.wait(wait::TIMEOUT).unwrap();
     export(document.workbook(), &values, format, None).unwrap()
 }
 
-fn document(file: &[u8]) -> (SheetDocument, Losses) {
+pub(super) fn document(file: &[u8]) -> (SheetDocument, Losses) {
     let Imported { updates, losses } = import::import(file, &Options::default(), 5).unwrap();
     let mut document = SheetDocument::new(6).unwrap();
     let updates: Vec<&[u8]> = updates.iter().map(Vec::as_slice).collect();
@@ -298,7 +298,12 @@ fn a_sheet_with_too_many_merged_cells_or_too_deep_xml_is_refused() {
 fn damaged_and_huge_files_are_refused_in_words() {
     let refused = |file: &[u8]| import::import(file, &Options::default(), 5).unwrap_err();
     assert_eq!(refused(&[0; 100]), FileError::Unknown);
-    assert_eq!(refused(&[0xd0, 0xcf, 0x11, 0xe0, 0]), FileError::Locked);
+    let stream = "EncryptedPackage".encode_utf16().flat_map(u16::to_le_bytes);
+    assert_eq!(
+        refused(&import::COMPOUND.iter().copied().chain(stream).collect::<Vec<_>>()),
+        FileError::Locked
+    );
+    assert!(matches!(refused(import::COMPOUND), FileError::Damaged(_)));
     assert!(matches!(refused(b"PK\x03\x04 cut off"), FileError::Damaged(_)));
     // Zeros, which are merely more than a file may have.
     let empty = || zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
@@ -325,14 +330,14 @@ fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
         ("=B2+1", "45001"),
         ("=1/0", "#NUM!"),
         ("=A1>1", "1"),
-        // The file has the value of a program that knows this name.
-        ("=IFERROR(SUM(Orders),0)", "900"),
-        // In the file, the formula has only its first value.
-        ("=A1:A3*2", "20"),
+        // The file has the value of a program in another language.
+        ("=TEXT(A1,\"mmmm\")", "enero"),
     ];
     for (row, (formula, value)) in (0..).zip(formulas) {
         sheet.write_formula(row, 1, rust_xlsxwriter::Formula::new(formula).set_result(value)).unwrap();
     }
+    let spilling = rust_xlsxwriter::Formula::new("=A1:A3*2").set_result("20");
+    sheet.write_dynamic_formula(6, 1, spilling).unwrap();
     let (ours, losses) = document(&book.save_to_buffer().unwrap());
     assert_eq!(
         losses.words(),
@@ -341,7 +346,7 @@ fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
     let noted = ours.workbook().sheets()[0].notes_in(range("A1", "C9"));
     let noted: Vec<String> =
         noted.iter().map(|(at, note)| format!("{} {}", at.name(), notes::words(note))).collect();
-    let (value, size) = ("had the value 900", "filled 1 cell");
+    let (value, size) = ("had the value “enero”", "filled 1 cell");
     assert_eq!(
         noted,
         [

@@ -48,6 +48,8 @@ pub struct ImportedSheet {
     pub notes: Vec<ImportedNote>,
     /// Ranges that the formula in their first cell fills. Each has several cells.
     pub arrays: Vec<CellRange>,
+    /// Cells whose formulas may fill any number of cells. The other formulas of a file have a fixed size.
+    pub dynamic_arrays: Vec<Position>,
     /// Conditional formats. The first one that holds for a cell counts.
     pub rules: Vec<(CellRange, Rule)>,
     /// Lists to choose from. If a cell has several, the last one counts.
@@ -186,6 +188,7 @@ impl ImportedWorkbook {
                 merges: sheet.merges().collect(),
                 notes: notes_of(sheet),
                 arrays: Vec::new(),
+                dynamic_arrays: Vec::new(),
                 rules: sheet.rules().iter().map(|stored| (stored.range, stored.rule.clone())).collect(),
                 lists: lists(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
                 charts: charts(sheet),

@@ -20,7 +20,7 @@ use crate::losses::{Losses, Lost};
 use crate::package::{Package, path};
 
 /// Endings of the names of spreadsheets.
-const SHEETS: [&str; 7] = ["xlsx", "xlsm", "xls", "ods", "csv", "tsv", "tab"];
+const SHEETS: [&str; 8] = ["xlsx", "xlsm", "xls", "xlsb", "ods", "csv", "tsv", "tab"];
 
 /// Endings of the files in an archive that are notes.
 const NOTES: [&str; 6] = ["md", "markdown", "txt", "html", "htm", "docx"];
@@ -155,7 +155,7 @@ impl<'f> Reader<'f> {
         let (name, folder) = (path.rsplit('/').next().unwrap_or(path), folder_of(path));
         let (stem, ending) = split(name);
         let (note, title) = match ending.as_str() {
-            _ if file.starts_with(COMPOUND) => return Err(FileError::Locked),
+            _ if file.starts_with(COMPOUND) => return Err(FileError::LockedOrOld),
             "docx" => {
                 let mut package = Package::open(file)?;
                 let markdown = docx::read(&mut package, &mut self.read.losses)?;

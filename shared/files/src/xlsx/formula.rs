@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_calc::repeats_for_each;
+use rustidocs_calc::{repeats_for_each, takes_array};
 use rustidocs_sheet::formula::scan::{Piece, scan};
 
 /// Prefixes that a file adds, the longest first.
@@ -35,7 +35,97 @@ pub(super) fn typed(formula: &str) -> Option<String> {
         out.push(c);
         rest = &rest[c.len_utf8()..];
     }
-    Some(out)
+    Some(with_signs(out))
+}
+
+/// Functions for which a union of ranges is the same as several arguments.
+const OF_UNIONS: [&str; 9] =
+    ["SUM", "AVERAGE", "MIN", "MAX", "COUNT", "COUNTA", "PRODUCT", "MEDIAN", "STDEV"];
+
+/// Replaces the functions by which a file writes `A1#` and `@A1:A9`, and removes the brackets of unions.
+fn with_signs(mut formula: String) -> String {
+    if !["ANCHORARRAY(", "SINGLE(", "((", ",("].iter().any(|start| formula.contains(start)) {
+        return formula;
+    }
+    let (mut edits, mut calls) = (Vec::new(), Vec::<(&str, usize, bool)>::new());
+    for (at, token) in tokens(&formula, &BTreeSet::new()) {
+        match token {
+            Token::Open(function) => calls.push((function, at, false)),
+            Token::Comma => calls.last_mut().into_iter().for_each(|(.., has_comma)| *has_comma = true),
+            Token::Close => {
+                let Some((function, start, has_comma)) = calls.pop() else { break };
+                let takes_union = calls.last().is_some_and(|(outer, ..)| OF_UNIONS.contains(outer));
+                let (before, behind) = match function {
+                    "ANCHORARRAY" => ("", "#"),
+                    "SINGLE" => ("@(", ")"),
+                    "" if has_comma && takes_union && formula[start..].starts_with('(') => ("", ""),
+                    _ => continue,
+                };
+                edits.extend([(start..start + function.len() + 1, before), (at..at + 1, behind)]);
+            }
+            _ => {}
+        }
+    }
+    edits.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
+    edits.into_iter().for_each(|(range, text)| formula.replace_range(range, text));
+    formula
+}
+
+/// Returns a plain formula of a file with `@` before each range that stands for one value. Such a range
+/// gives its cell in the row or column of the formula (implicit intersection).
+pub(crate) fn intersected(formula: &str, ranges: &BTreeSet<String>) -> String {
+    let mut starts = Vec::new();
+    each_range(formula, ranges, |found| {
+        // These pass a range on as it is.
+        let passes = |call: &&Call<'_>| {
+            call.function.is_empty() || matches!(call.function, "IF" | "CHOOSE") && call.place > 0
+        };
+        let taker = found.calls.iter().rev().find(|call| !passes(call));
+        let takes_one = taker.is_none_or(|call| {
+            repeats_for_each(call.function, call.place)
+                && !matches!(call.function, "ROW" | "COLUMN" | "TRANSPOSE" | "N" | "T")
+        });
+        let is_in_array = found.calls.iter().any(|call| takes_array(call.function, call.place));
+        if found.is_certain && !is_in_array && (takes_one || found.is_operand) {
+            starts.push(found.start);
+        }
+    });
+    starts.sort_unstable();
+    let mut formula = formula.to_owned();
+    starts.into_iter().rev().for_each(|start| formula.insert(start, '@'));
+    formula
+}
+
+/// Returns a formula as a file has it, and true if it must be an array formula there. `None` if it cannot be
+/// written.
+pub(super) fn written(formula: &str, ranges: &BTreeSet<String>, fills: bool) -> Option<(String, bool)> {
+    let (mut out, mut has_at, mut has_anchor) = (String::new(), false, false);
+    let mut reference_at = None;
+    for piece in scan(formula).ok().filter(|_| can_be_written(formula))? {
+        let mut text = match piece {
+            Piece::Reference { typed, .. } => {
+                reference_at = Some(out.len());
+                out.push_str(typed);
+                continue;
+            }
+            Piece::Text(text) => text,
+        };
+        if let Some((start, rest)) = reference_at.take().zip(text.strip_prefix('#')) {
+            out.insert_str(start, "ANCHORARRAY(");
+            out.push(')');
+            (text, has_anchor) = (rest, true);
+        }
+        for (index, part) in text.split_inclusive('"').enumerate() {
+            has_at |= index % 2 == 0 && part.contains('@');
+            out.push_str(&if index % 2 == 0 { part.replace('@', "") } else { part.to_owned() });
+        }
+    }
+    if has_at {
+        // Only a plain formula can say `@`, and only where it means it anyway.
+        return (!fills && intersected(&out, ranges) == formula).then_some((out, false));
+    }
+    let is_array = fills || has_anchor || is_array(&out, ranges);
+    Some((out, is_array))
 }
 
 /// Returns the text of a formula that is one text in quotes.
@@ -45,9 +135,9 @@ pub(super) fn unquoted(formula: &str) -> Option<String> {
 }
 
 /// Returns the names that stand for several cells, in capitals.
-pub(super) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
+pub(crate) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
     let has_range =
-        |formula| tokens(formula, &BTreeSet::new()).iter().any(|it| matches!(it, Token::CellRange));
+        |formula| tokens(formula, &BTreeSet::new()).iter().any(|(_, it)| matches!(it, Token::CellRange));
     names.iter().filter(|(_, formula)| has_range(formula)).map(|(name, _)| name.to_uppercase()).collect()
 }
 
@@ -64,9 +154,33 @@ pub(super) fn can_be_written(formula: &str) -> bool {
 /// Returns true if a formula computes with each cell of a range, such as `=SUM(A1:A3*2)`. In a file, such a
 /// formula is an array formula. Otherwise other programs take only one cell of the range. `ranges` are the
 /// names of ranges, in capitals.
-pub(super) fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
-    let upper = formula.to_uppercase();
-    let tokens = tokens(&upper, ranges);
+fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
+    let mut is_array = false;
+    each_range(formula, ranges, |FoundRange { calls, is_operand, .. }| {
+        // This function computes its arguments as arrays by itself, unless they have a condition.
+        let is_in_product = calls.iter().any(|call| call.function == "SUMPRODUCT")
+            && calls.iter().all(|call| !call.function.starts_with("IF"));
+        let for_each = calls.last().is_some_and(|call| repeats_for_each(call.function, call.place));
+        is_array |= !is_in_product && (for_each || is_operand);
+    });
+    is_array
+}
+
+/// A part of a formula that may be several cells.
+struct FoundRange<'a> {
+    /// Its first byte.
+    start: usize,
+    /// The calls around it, the outermost first.
+    calls: &'a [Call<'a>],
+    /// True if an operator stands beside it.
+    is_operand: bool,
+    /// False for `INDIRECT`, and for `OFFSET` without a size. They mostly give one cell.
+    is_certain: bool,
+}
+
+fn each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMut(FoundRange<'_>)) {
+    let upper = formula.to_ascii_uppercase();
+    let (starts, tokens): (Vec<usize>, Vec<Token<'_>>) = tokens(&upper, ranges).into_iter().unzip();
     let is_operator = |at: usize| matches!(tokens.get(at), Some(Token::Operator)) && at > 0;
     let mut calls: Vec<Call<'_>> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
@@ -77,26 +191,24 @@ pub(super) fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
             call.place += 1;
         }
         // The first token of a range that ends here.
-        let start = match token {
+        let found = match token {
             Token::Open(function) => {
                 let gives_range = matches!(*function, "OFFSET" | "INDIRECT");
                 calls.push(Call { function, start: at, place: 0, gives_range });
                 None
             }
-            Token::Close => calls.pop().filter(|call| call.gives_range).map(|call| call.start),
-            Token::CellRange => Some(at),
+            Token::Close => {
+                let call = calls.pop().filter(|call| call.gives_range);
+                call.map(|call| (call.start, call.function == "INDEX" || call.place > 3))
+            }
+            Token::CellRange => Some((at, true)),
             Token::Comma | Token::Operator | Token::Zero | Token::Other => None,
         };
-        let Some(start) = start else { continue };
-        // This function computes its arguments as arrays by itself, unless they have a condition.
-        let is_in_product = calls.iter().any(|call| call.function == "SUMPRODUCT")
-            && calls.iter().all(|call| !call.function.starts_with("IF"));
-        let for_each = calls.last().is_some_and(|call| repeats_for_each(call.function, call.place));
-        if !is_in_product && (for_each || is_operator(start.saturating_sub(1)) || is_operator(at + 1)) {
-            return true;
-        }
+        let Some((first, is_certain)) = found else { continue };
+        let is_operand = is_operator(first.saturating_sub(1)) || is_operator(at + 1);
+        let is_certain = is_certain && !upper[..starts[first]].ends_with(['@', ':']);
+        visit(FoundRange { start: starts[first], calls: &calls, is_operand, is_certain });
     }
-    false
 }
 
 /// A call whose bracket is open.
@@ -123,35 +235,46 @@ enum Token<'a> {
     Other,
 }
 
-fn tokens<'a>(formula: &'a str, ranges: &BTreeSet<String>) -> Vec<Token<'a>> {
+/// Returns the parts of a formula, each with its first byte.
+fn tokens<'a>(formula: &'a str, ranges: &BTreeSet<String>) -> Vec<(usize, Token<'a>)> {
+    let start = |part: &str| part.as_ptr().addr() - formula.as_ptr().addr();
     let mut tokens = Vec::new();
     for piece in scan(formula).unwrap_or_default() {
         let text = match piece {
             Piece::Text(text) => text,
-            Piece::Reference { target, .. } => {
-                tokens.push(if target.last.is_some() { Token::CellRange } else { Token::Other });
+            Piece::Reference { target, typed, .. } => {
+                tokens.push((
+                    start(typed),
+                    if target.last.is_some() { Token::CellRange } else { Token::Other },
+                ));
                 continue;
             }
         };
         let is_sign = |c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.');
         // Every second part is a text in quotes.
-        for part in text.split('"').step_by(2).flat_map(|part| part.split_inclusive(is_sign)) {
-            let word = part.trim_end_matches(is_sign);
-            let sign = &part[word.len()..];
-            if !word.is_empty() && sign != "(" {
-                tokens.push(match word {
-                    "0" => Token::Zero,
-                    name if ranges.contains(name) => Token::CellRange,
-                    _ => Token::Other,
+        for (index, part) in text.split('"').enumerate() {
+            if index % 2 == 1 {
+                tokens.push((start(part), Token::Other));
+                continue;
+            }
+            for part in part.split_inclusive(is_sign) {
+                let word = part.trim_end_matches(is_sign);
+                let sign = &part[word.len()..];
+                if !word.is_empty() && sign != "(" {
+                    let is_range = !ranges.is_empty() && ranges.contains(&word.to_uppercase());
+                    let other = if word == "0" { Token::Zero } else { Token::Other };
+                    tokens.push((start(word), if is_range { Token::CellRange } else { other }));
+                }
+                tokens.push(match sign {
+                    "(" | "{" => (start(word), Token::Open(word)),
+                    ")" | "}" => (start(sign), Token::Close),
+                    "," => (start(sign), Token::Comma),
+                    "+" | "-" | "*" | "/" | "^" | "&" | "=" | "<" | ">" | "%" => {
+                        (start(sign), Token::Operator)
+                    }
+                    _ => continue,
                 });
             }
-            tokens.push(match sign {
-                "(" | "{" => Token::Open(word),
-                ")" | "}" => Token::Close,
-                "," => Token::Comma,
-                "+" | "-" | "*" | "/" | "^" | "&" | "=" | "<" | ">" | "%" => Token::Operator,
-                _ => continue,
-            });
         }
     }
     tokens

@@ -64,6 +64,9 @@ impl Layout {
                     self.arrays.add(range, !self.is_dynamic)?;
                 }
             }
+            "f" if attribute(element, "t").as_deref() == Some("dataTable") => {
+                losses.add(Lost::Formulas, range(element).map_or(1, |range| range.cells()));
+            }
             "mergeCell" => {
                 if self.merges.len() >= FILE_MERGES_MAX {
                     return Err(too_many("merged cells"));
@@ -198,7 +201,7 @@ impl Layout {
 }
 
 /// Reads the attribute `ref`, such as `A1:B2`.
-fn range(element: &BytesStart<'_>) -> Option<CellRange> {
+pub(super) fn range(element: &BytesStart<'_>) -> Option<CellRange> {
     ranges(&attribute(element, "ref")?).pop()
 }
 

@@ -6,21 +6,23 @@
 //!   `notes`: notes on cells. `shared_formulas`: formulas that were filled into many cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
 //! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: ranges.
+//! - `scope`: tables, and names of one sheet.
 //! - `charts`, `rules` (conditional formats) and `lists` (to choose from): each in both directions.
 
 mod address;
 mod charts;
-mod formula;
+pub(crate) mod formula;
 mod layout;
 mod lists;
 mod look;
 mod notes;
 mod read;
 mod rules;
+pub(crate) mod scope;
 mod shared_formulas;
 mod write;
 
-pub(super) use read::read;
+pub(super) use read::{cell, read};
 pub(super) use write::write;
 
 /// Width of a digit and its share of a cell's margins, pixels. Files count the width of a column in digits of

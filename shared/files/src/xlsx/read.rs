@@ -1,15 +1,15 @@
 //! Reads a file.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::Cursor;
 
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
-use rustidocs_sheet::formula::scan::{Piece, scan};
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{Locale, Position, Style, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
 use super::layout::{self, Layout};
+use super::scope::Scope;
 use super::shared_formulas::SharedFormulas;
 use super::{charts, formula, lists, look, notes, rules};
 use crate::losses::{Losses, Lost};
@@ -41,21 +41,23 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Ok(())
     })?;
     losses.add(Lost::RichTexts, rich_texts);
-    let parts = sheet_parts(&mut package)?;
+    let (main, parts) = sheet_parts(&mut package)?;
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
     let (mut book, mut fonts, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
     }
-    for (sheet, part) in known.into_iter().zip(parts) {
+    let mut scope = Scope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
+    for (place, (sheet, part)) in known.into_iter().zip(parts).enumerate() {
         if sheet.typ != SheetType::WorkSheet {
             continue;
         }
         losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
         let mut layout = layout::read(&mut package, &part, &mut losses)?;
+        scope.read_tables(&mut package, place, &part)?;
         let notes = notes::read(&mut package, &part, &mut losses)?;
-        let shift = if workbook.has_1904_epoch() { DAYS_UNTIL_1904 } else { 0.0 };
+        let is_1904 = workbook.has_1904_epoch();
         let mut reader = workbook.worksheet_cells_reader(&sheet.name).map_err(refused)?;
         if book.styles.is_empty() {
             fonts = other_fonts(reader.styles());
@@ -67,7 +69,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
                 return Err(FileError::TooLarge("it has too many cells".to_owned()));
             }
             let at = Position { row: found.pos.0 as usize, col: found.pos.1 as usize };
-            let cell = cell(at, found.value, found.formula.and_then(|it| shared.formula(at, it)), shift);
+            let cell = cell(at, found.value, found.formula.and_then(|it| shared.formula(at, it)), is_1904);
             if cell.value != Typed::Nothing || cell.formula.is_some() || shared.is_awaited(at) {
                 cells.push(cell);
             }
@@ -75,7 +77,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         losses.add(Lost::Formulas, shared.finish(&mut cells));
         let groups = layout.take_groups(&mut losses);
         let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, arrays, .. } = layout;
-        all_arrays.push(arrays);
+        all_arrays.push((place, arrays));
         losses.add(Lost::Fonts, usize::from(styles.iter().any(|(_, style)| fonts.contains(style))));
         // Many programs write a style where nothing is special.
         let is_plain = |style: usize| book.styles.get(style).is_none_or(|style| *style == Style::default());
@@ -105,12 +107,19 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     }
     let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
-    losses.add(Lost::Formulas, drop_foreign_references(&mut book));
-    for (sheet, arrays) in book.sheets.iter_mut().zip(all_arrays) {
-        sheet.arrays = arrays.spill(&mut sheet.cells, &mut losses);
-    }
-    let (names, others) = names(workbook.defined_names());
+    losses.add(Lost::Tables, scope.tables());
+    let (names, others) = scope.define(Scope::read_names(&mut package, &main)?);
     losses.add(Lost::Names, others);
+    let (has_values, ranges) = (book.has_values(), formula::names_of_ranges(&names));
+    for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
+        let typed = |stored: &str, at| {
+            let typed = scope.typed(stored, (Some(place), Some(at)))?;
+            Some(if arrays.has(at) { typed } else { formula::intersected(&typed, &ranges) })
+        };
+        losses.add(Lost::Formulas, type_formulas(&mut sheet.cells, typed, has_values));
+        (sheet.arrays, sheet.dynamic_arrays) =
+            (arrays.spill(&mut sheet.cells, &mut losses), arrays.dynamic());
+    }
     book.names = names;
     Ok((book, losses))
 }
@@ -126,8 +135,8 @@ fn other_fonts(styles: &[calamine::Style]) -> BTreeSet<usize> {
     others.map(|(at, _)| at).collect()
 }
 
-/// Returns the paths of the sheets, in their order.
-fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
+/// Returns the path of the workbook, and those of the sheets in their order.
+fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>), FileError> {
     let whole = package.relations("")?;
     let workbook = whole.into_iter().find(|relation| relation.kind == "officeDocument");
     let workbook = workbook.ok_or(FileError::Unknown)?.target;
@@ -141,10 +150,17 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<Vec<String>, FileError> {
         }
         Ok(())
     })?;
-    Ok(parts)
+    Ok((workbook, parts))
 }
 
-fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -> ImportedCell {
+/// Makes a cell from what calamine has read. `has_1904_epoch` tells the calendar of the file.
+pub(crate) fn cell(
+    at: Position,
+    value: DataRef<'_>,
+    formula: Option<String>,
+    has_1904_epoch: bool,
+) -> ImportedCell {
+    let shift = if has_1904_epoch { DAYS_UNTIL_1904 } else { 0.0 };
     // A constant error is a formula here.
     let formula = match (&value, formula) {
         (DataRef::Error(error), None) => Some(error.to_string()),
@@ -168,14 +184,17 @@ fn cell(at: Position, value: DataRef<'_>, formula: Option<String>, shift: f64) -
     ImportedCell { at, value, formula }
 }
 
-/// Turns the formulas into those that people type. Cells that refer to other files or to tables keep only
-/// their values. Returns their number.
-fn drop_foreign_references(book: &mut ImportedWorkbook) -> usize {
-    let has_values = book.has_values();
+/// Turns the formulas of a sheet into those that people type. Cells that refer to other files keep only their
+/// values, if the file has values. Returns their number.
+fn type_formulas(
+    cells: &mut [ImportedCell],
+    typed: impl Fn(&str, Position) -> Option<String>,
+    has_values: bool,
+) -> usize {
     let mut dropped = 0;
-    for cell in book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells) {
+    for cell in cells {
         let Some(stored) = cell.formula.take() else { continue };
-        cell.formula = match formula::typed(&stored) {
+        cell.formula = match typed(&stored, cell.at) {
             None if has_values && cell.value != Typed::Nothing => {
                 dropped += 1;
                 None
@@ -186,22 +205,6 @@ fn drop_foreign_references(book: &mut ImportedWorkbook) -> usize {
         };
     }
     dropped
-}
-
-/// Returns the names of cells and ranges, and the number of other names.
-fn names(defined: &[(String, String)]) -> (Vec<(String, String)>, usize) {
-    // These belong to filters and to paper.
-    let defined: Vec<_> = defined.iter().filter(|(name, _)| !name.starts_with("_xlnm.")).collect();
-    let mut meanings: BTreeMap<String, usize> = BTreeMap::new();
-    defined.iter().for_each(|(name, _)| *meanings.entry(name.to_lowercase()).or_default() += 1);
-    let usable = defined.iter().filter(|(name, formula)| {
-        let is_range = matches!(scan(formula).as_deref(), Ok([Piece::Reference { sheet: Some(_), .. }]));
-        // Each sheet may have its own meaning of a name.
-        is_range && meanings.get(&name.to_lowercase()) == Some(&1)
-    });
-    let names: Vec<_> = usable.map(|(name, formula)| (name.clone(), format!("={formula}"))).collect();
-    let refused = defined.len() - names.len();
-    (names, refused)
 }
 
 fn refused(error: XlsxError) -> FileError {

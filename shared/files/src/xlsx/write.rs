@@ -274,12 +274,11 @@ impl Writer<'_> {
     ) -> Result<(), XlsxError> {
         let (row, col) = (cell.at.row as u32, cell.at.col as u16);
         if let Some(text) = &cell.formula {
-            if formula::can_be_written(text) {
+            if let Some((text, is_array)) = formula::written(text, self.ranges, array.is_some()) {
                 let result = self.result(&cell.value);
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
                     array.map_or((row, col), |range| (range.last_row as u32, range.last_col as u16));
-                let is_array = array.is_some() || formula::is_array(text, self.ranges);
                 match (is_array, format) {
                     (false, None) => out.write_formula(row, col, formula)?,
                     (false, Some(format)) => out.write_formula_with_format(row, col, formula, format)?,

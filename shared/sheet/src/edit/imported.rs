@@ -17,6 +17,8 @@ use super::{Axis, EditError};
 use crate::action::DimensionRange;
 use crate::cell::Cell;
 use crate::entry::Typed;
+use crate::formula::convert::push_sheet_name;
+use crate::formula::scan::{Piece, scan};
 use crate::imported_workbook::{
     ImportedCell, ImportedChart, ImportedDimension, ImportedNote, ImportedSheet, ImportedValidation,
     ImportedWorkbook,
@@ -142,6 +144,8 @@ impl SheetDocument {
         let (mut edit, mut not_taken) = (self.begin(), NotTaken::default());
         // The formulas need all sheets.
         let ids = self.make_sheets(&mut edit, &book.sheets)?;
+        let renamed = self.with_new_sheet_names(book, &ids);
+        let book = renamed.as_ref().unwrap_or(book);
         let styles: Vec<Arc<str>> = book.styles.iter().map(|style| style.to_json().into()).collect();
         if styles.iter().any(|json| json.len() > STYLE_BYTES_MAX) {
             return Err(EditError::TooLarge);
@@ -175,6 +179,32 @@ impl SheetDocument {
             }
         }
         Ok((edit, not_taken))
+    }
+
+    /// Returns the workbook with other formulas, if a sheet could not keep its name.
+    fn with_new_sheet_names(&self, book: &ImportedWorkbook, ids: &[SheetId]) -> Option<ImportedWorkbook> {
+        let names = ids.iter().zip(&book.sheets).filter_map(|(id, old)| {
+            let new = self.workbook.sheet(id)?.name();
+            (new != old.name).then(|| (old.name.to_lowercase(), new))
+        });
+        let names: BTreeMap<String, &str> = names.collect();
+        let mut book = (!names.is_empty()).then(|| book.clone())?;
+        let of_cells =
+            book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells).flat_map(|cell| &mut cell.formula);
+        for formula in of_cells.chain(book.names.iter_mut().map(|(_, formula)| formula)) {
+            let (Ok(pieces), mut out) = (scan(formula), String::new()) else { continue };
+            for piece in pieces {
+                match piece {
+                    Piece::Reference { sheet: Some(old), target, .. } => {
+                        push_sheet_name(&mut out, names.get(&old.to_lowercase()).copied().unwrap_or(&old));
+                        target.write(&mut out);
+                    }
+                    Piece::Reference { typed: text, .. } | Piece::Text(text) => out.push_str(text),
+                }
+            }
+            *formula = out;
+        }
+        Some(book)
     }
 
     fn import_chart(&mut self, sheet: &str, chart: &ImportedChart) -> Result<Edit, EditError> {

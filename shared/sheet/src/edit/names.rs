@@ -9,8 +9,8 @@ use crate::names::is_usable_name;
 use crate::{Edit, SheetDocument, formula};
 
 impl SheetDocument {
-    /// Gives a name to a cell, a range or a `LAMBDA`, which are the only named formulas of the engine. The
-    /// name has the same meaning in every cell. An empty formula removes the name.
+    /// Gives a name to cells, a constant, a formula or a `LAMBDA`. The name has the same meaning in every
+    /// cell. An empty formula removes the name.
     ///
     /// # Errors
     ///

@@ -1,0 +1,39 @@
+//! Opens a workbook, and prints what is lost and which formulas have other values than in the file.
+//!
+//! ```text
+//! cargo run --release -p rustidocs-files --example survey -- FILE
+//! ```
+
+use std::error::Error;
+
+use rustidocs_files::{Options, import::import, values};
+use rustidocs_sheet::address::cell_name;
+use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument, notes};
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let file = std::fs::read(std::env::args().nth(1).ok_or("which file?")?)?;
+    let imported = import(&file, &Options::default(), 1)?;
+    println!("{}", serde_json::to_string(&imported.losses)?);
+    let mut document = SheetDocument::new(2)?;
+    document.apply(&imported.updates.iter().map(Vec::as_slice).collect::<Vec<_>>());
+    let (workbook, mut computed) = (document.workbook(), None);
+    let all =
+        CellRange::between(Position::default(), Position { row: Axis::Row.count(), col: Axis::Col.count() });
+    for sheet in workbook.sheets() {
+        for (at, note) in sheet.notes_in(all).into_iter().filter(|(_, note)| note.contains_key("Import")) {
+            let computed = match &computed {
+                Some(computed) => computed,
+                None => computed.insert(values(workbook)?),
+            };
+            let key = sheet.key_at(at.row, at.col).ok_or("a note without a cell")?;
+            let (cell, typed) = (cell_name(at.row, at.col), workbook.typed(sheet, key));
+            println!(
+                "{}!{cell}\t{typed:?}\t{:?}\t{:?}",
+                sheet.name(),
+                computed.of(sheet, key),
+                notes::words(note)
+            );
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,136 @@
+//! The binary files of Excel: xls and xlsb. Their values, formulas and names are read.
+
+use std::collections::BTreeMap;
+use std::io::Cursor;
+
+use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Xls, XlsError, Xlsb, XlsbError};
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::{Locale, Position, Style};
+use shared::limits::SHEETS_MAX;
+
+use super::losses::{Losses, Lost};
+use super::package::damaged;
+use super::xlsx::scope::Scope;
+use super::{FileError, xlsx};
+
+type Read = Result<(ImportedWorkbook, Losses), FileError>;
+
+/// The text that calamine gives for a formula that it cannot decode.
+const UNDECODED: &str = "Unrecognised formula";
+
+/// Reads a file of Excel 5 to 2003.
+pub(super) fn read_xls(file: &[u8], locale: &Locale) -> Read {
+    // An encrypted xlsx is a compound file too, with a stream of this name.
+    let encrypted: Vec<u8> = "EncryptedPackage".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let workbook = Xls::new(Cursor::new(file)).map_err(|error| match error {
+        XlsError::Password => FileError::Locked,
+        _ if file.windows(encrypted.len()).any(|bytes| bytes == encrypted) => FileError::Locked,
+        error => damaged(error),
+    })?;
+    let is_1904 = workbook.has_1904_epoch();
+    read(workbook, is_1904, locale)
+}
+
+/// Reads a binary workbook of Excel 2007 or later.
+pub(super) fn read_xlsb(file: &[u8], locale: &Locale) -> Read {
+    let refused = |error| if let XlsbError::Password = error { FileError::Locked } else { damaged(error) };
+    let workbook = Xlsb::new(Cursor::new(file)).map_err(refused)?;
+    let is_1904 = workbook.has_1904_epoch();
+    read(workbook, is_1904, locale)
+}
+
+fn read<'f, R>(mut workbook: R, is_1904: bool, locale: &Locale) -> Read
+where
+    R: Reader<Cursor<&'f [u8]>, Error: std::fmt::Display>,
+{
+    let (mut book, mut losses) = (ImportedWorkbook::default(), Losses::default());
+    losses.add(Lost::AllButCells, 1);
+    let known = workbook.sheets_metadata().to_vec();
+    if known.len() > SHEETS_MAX {
+        return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
+    }
+    let mut scope = Scope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
+    // Calamine does not tell to which sheet a name belongs. So one with several meanings cannot be used.
+    let all = workbook.defined_names();
+    let mut meanings: BTreeMap<&str, usize> = BTreeMap::new();
+    all.iter().for_each(|(name, _)| *meanings.entry(name).or_default() += 1);
+    // Names of filters and of paper are one control character.
+    meanings.retain(|name, _| name.starts_with(|first: char| !first.is_control()));
+    let plain = all.iter().filter(|(name, _)| meanings.get(name.as_str()) == Some(&1));
+    let (names, others) =
+        scope.define(plain.map(|(name, stored)| (name.clone(), None, stored.clone())).collect());
+    losses.add(Lost::Names, others + meanings.values().filter(|count| **count > 1).sum::<usize>());
+    book.names = names;
+    let date = locale.date_format();
+    let formats = [date.clone(), format!("{date} hh:mm"), "[hh]:mm:ss".to_owned()];
+    book.styles = formats.map(|format| Style { number_format: Some(format), ..Style::default() }).into();
+    for (place, sheet) in known.into_iter().enumerate().filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet)
+    {
+        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
+        let values = workbook.worksheet_range(&sheet.name).map_err(damaged)?;
+        let position = |start: Option<(u32, u32)>, row: usize, col: usize| {
+            let (first_row, first_col) = start.unwrap_or_default();
+            Position { row: first_row as usize + row, col: first_col as usize + col }
+        };
+        let (mut cells, mut styles) = (BTreeMap::new(), Vec::new());
+        for (row, col, value) in values.used_cells() {
+            let at = position(values.start(), row, col);
+            if let Data::DateTime(time) = value {
+                let is_length = time.is_duration() || time.as_f64() < 1.0;
+                styles.push((at, if is_length { 2 } else { usize::from(time.as_f64().fract() != 0.0) }));
+            }
+            let mut cell = xlsx::cell(at, borrowed(value), None, is_1904);
+            cell.formula = cell.formula.map(|error| format!("={error}"));
+            cells.insert(at, cell);
+        }
+        // If calamine cannot decode one formula of an xlsb sheet, it gives none.
+        let formulas =
+            workbook.worksheet_formula(&sheet.name).inspect_err(|_| losses.add(Lost::SheetFormulas, 1));
+        let formulas = formulas.unwrap_or_default();
+        for (row, col, stored) in formulas.used_cells() {
+            let at = position(formulas.start(), row, col);
+            let typed = scope
+                .typed(&with_function_names(stored), (Some(place), Some(at)))
+                .filter(|_| !stored.starts_with(UNDECODED));
+            losses.add(Lost::Formulas, usize::from(typed.is_none()));
+            let cell: &mut ImportedCell =
+                cells.entry(at).or_insert_with(|| xlsx::cell(at, DataRef::Empty, None, false));
+            cell.formula = typed;
+        }
+        let cells = cells.into_values().collect();
+        book.sheets.push(ImportedSheet { name: sheet.name, cells, styles, ..ImportedSheet::default() });
+    }
+    Ok((book, losses))
+}
+
+/// Replaces `User(SUMIFS,…)`, which is how a file calls functions that are newer than its format.
+fn with_function_names(formula: &str) -> String {
+    let named = |code: &str| {
+        let mut calls = code.split("User(");
+        let start = calls.next().unwrap_or_default().to_owned();
+        calls.fold(start, |out, call| {
+            match call.split_once(',').filter(|(name, _)| !name.contains(['(', ')'])) {
+                Some((name, rest)) if !out.ends_with(char::is_alphanumeric) => format!("{out}{name}({rest}"),
+                _ => format!("{out}User({call}"),
+            }
+        })
+    };
+    // Every second part is a text in quotes.
+    let parts = formula
+        .split('"')
+        .enumerate()
+        .map(|(at, part)| if at % 2 == 0 { named(part) } else { part.to_owned() });
+    parts.collect::<Vec<_>>().join("\"")
+}
+
+fn borrowed(value: &Data) -> DataRef<'_> {
+    match value {
+        Data::Int(number) => DataRef::Int(*number),
+        Data::Float(number) => DataRef::Float(*number),
+        Data::String(text) | Data::DateTimeIso(text) | Data::DurationIso(text) => DataRef::SharedString(text),
+        Data::Bool(value) => DataRef::Bool(*value),
+        Data::DateTime(time) => DataRef::DateTime(*time),
+        Data::Error(error) => DataRef::Error(error.clone()),
+        Data::Empty => DataRef::Empty,
+    }
+}

@@ -1,0 +1,176 @@
+//! Workbooks as Excel writes them open with the values that they have there.
+
+use std::io::{Cursor, Write};
+
+use rustidocs_calc::Value;
+use rustidocs_sheet::{CellRange, Position, SheetDocument};
+use zip::write::SimpleFileOptions;
+
+use super::losses::Lost;
+use super::tests::{document, file};
+use super::{Format, Losses};
+
+const MAIN: &str = "xmlns='http://schemas.openxmlformats.org/spreadsheetml/2006/main'";
+const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+
+/// Cells that most cases read.
+const TENS: &str = "A1 10 | A2 20 | A3 30 | A4 40";
+
+/// Makes a file. A sheet is a name and cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
+/// The first sheet has the table Costs in K1:L4. `names` is XML.
+fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
+    let relation = |id: usize, kind: &str, target: &str| {
+        format!("<Relationship Id='r{id}' Type='{RELATIONS}/{kind}' Target='{target}'/>")
+    };
+    let (mut parts, mut listed, mut related) = (Vec::new(), String::new(), String::new());
+    for (id, (name, cells)) in sheets.iter().enumerate() {
+        listed += &format!("<sheet name='{name}' sheetId='{}' r:id='r{id}'/>", id + 1);
+        related += &relation(id, "worksheet", &format!("worksheets/{id}.xml"));
+        let mut cells: Vec<(Position, String)> = cells.split(" | ").map(cell).collect();
+        cells.sort();
+        let row = |cells: &[(Position, String)]| {
+            format!(
+                "<row r='{}'>{}</row>",
+                cells[0].0.row + 1,
+                cells.iter().map(|it| &it.1[..]).collect::<String>()
+            )
+        };
+        let rows: String = cells.chunk_by(|one, other| one.0.row == other.0.row).map(row).collect();
+        parts.push((
+            format!("xl/worksheets/{id}.xml"),
+            format!("<worksheet {MAIN}><sheetData>{rows}</sheetData></worksheet>"),
+        ));
+    }
+    let all = |relations: &str| format!("<Relationships>{relations}</Relationships>");
+    let columns = "<tableColumns><tableColumn name='Item'/><tableColumn name='Price [#]'/></tableColumns>";
+    let book = format!("<sheets>{listed}</sheets><definedNames>{names}</definedNames>");
+    parts.extend([
+        ("_rels/.rels".to_owned(), all(&relation(0, "officeDocument", "xl/workbook.xml"))),
+        ("xl/workbook.xml".to_owned(), format!("<workbook {MAIN} xmlns:r='{RELATIONS}'>{book}</workbook>")),
+        ("xl/_rels/workbook.xml.rels".to_owned(), all(&related)),
+        ("xl/worksheets/_rels/0.xml.rels".to_owned(), all(&relation(0, "table", "../table.xml"))),
+        ("xl/table.xml".to_owned(), format!("<table displayName='Costs' ref='K1:L4'>{columns}</table>")),
+    ]);
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (path, xml) in parts {
+        zip.start_file(path, SimpleFileOptions::default()).unwrap();
+        zip.write_all(xml.as_bytes()).unwrap();
+    }
+    zip.finish().unwrap().into_inner()
+}
+
+fn cell(written: &str) -> (Position, String) {
+    let (range, content) = written.split_once(' ').unwrap();
+    let (name, content) = (range.split(':').next().unwrap(), quick_xml::escape::escape(content));
+    let (formula, value) = content.split_once(" → ").unwrap_or(("", &content));
+    let formula = match (formula.strip_prefix("{="), formula.strip_prefix('=')) {
+        (Some(array), _) => format!("<f t='array' ref='{range}'>{}</f>", array.strip_suffix('}').unwrap()),
+        (_, Some(plain)) => format!("<f>{plain}</f>"),
+        _ if formula == "what-if" => format!("<f t='dataTable' ref='{range}' r1='A1'/>"),
+        _ => String::new(),
+    };
+    let kind = if value.parse::<f64>().is_ok() { "n" } else { "str" };
+    (Position::named(name).unwrap(), format!("<c r='{name}' t='{kind}'>{formula}<v>{value}</v></c>"))
+}
+
+/// Opens a file, and checks that each formula is kept and has the value of the file.
+#[track_caller]
+fn right(sheets: &[(&str, &str)], names: &str) -> SheetDocument {
+    let (document, losses) = document(&xlsx(sheets, names));
+    assert_eq!(of_formulas(&losses), [0; 4], "{sheets:?}: {}", notes(&document));
+    document
+}
+
+/// Returns the notes of the first sheet.
+fn notes(document: &SheetDocument) -> String {
+    let range = CellRange::between(Position::default(), Position { row: 9, col: 9 });
+    format!("{:?}", document.workbook().sheets()[0].notes_in(range))
+}
+
+fn of_formulas(losses: &Losses) -> [usize; 4] {
+    [Lost::Formulas, Lost::Values, Lost::UncomparedValues, Lost::Names].map(|what| losses.count(what))
+}
+
+/// Returns a cell of the first sheet as it is typed, and its value.
+fn shown(document: &SheetDocument, name: &str) -> (String, Value) {
+    let (workbook, at) = (document.workbook(), Position::named(name).unwrap());
+    let (sheet, values) = (&workbook.sheets()[0], super::values(workbook).unwrap());
+    let key = sheet.key_at(at.row, at.col).unwrap();
+    (workbook.typed(sheet, key), values.of(sheet, key))
+}
+
+#[test]
+fn formulas_have_the_values_that_excel_stored() {
+    for cells in [
+        // Whole columns
+        "B1 a | B2 b | B3 a | D1 {=MAX(IF(B:B=\"a\",A:A))} → 30 | D2 =MAX(A:A) → 40 | D3 =COUNTA(A:B) → 7",
+        "D1 =SUMPRODUCT((A:A>15)*A:A) → 90 | D2 {=SMALL(IF(A:A>15,ROW(A:A)),2)} → 3 | D3 {=MATCH(1,(A:A=30)*1,0)} → 3",
+        "D1 =SUMPRODUCT(--(A:A=\"\")) → 1048572 | D2 =SUMPRODUCT(--(ROW(A:A)=500)) → 1",
+        // Tables
+        "K2 a | K3 b | L2 1 | L3 2 | L4 4 | D1 =SUM(Costs[Price '['#']]) → 7 | D2 =VLOOKUP(\"b\",Costs,2,0) → 2",
+        "K1 Item | K3 b | D3 =Costs[[#This Row],[Item]] → b | D4 =ROWS(Costs[#All])&Costs[[#Headers],[Item]] → 4Item",
+        // A range in the place of one value
+        "B2 =A1:A4*2 → 40 | F1 =MAX(IF(A1:A4>15,A1:A4)) → 0 | F2 =SUM(IF(A1,A1:A4)) → 100 | F3 =SUM(A1:A4*2) → 60",
+        "F1 =SUMPRODUCT(LEN(A1:A4)) → 8 | F2 =LOOKUP(2,1/(A1:A4<35),A1:A4) → 30",
+        // References
+        "C1:C3 {=_xlfn.SEQUENCE(3)} → 1 | D1 =SUM(_xlfn.ANCHORARRAY(C1)) → 6 | D2 {=_xlfn.SINGLE(A1:A4)} → 20",
+        "D1 =SUM(S!$A$1:INDEX(S!$A:$A,3)) → 60 | D2 =SUM((A1,A3)) → 40 | B1 1 | C1 2 | D3 =SUM(A1:INDEX(A1:C1,2)) → 11",
+        "E1:E2 {=A1:A4*2} → 20 | E2 40 | E3 text | F1 {=A1:A4*3} → 30 | G1 =COUNTBLANK(OFFSET(A4,0,0,,3)) → 2",
+        // Functions
+        "B1 =#NUM! → #NUM! | B2 =IFERROR(S!#REF!,1)+ISERROR(#DIV/0!) → 2",
+        "B1 a | B2 b | B3 c | B4 d | D1 =LOOKUP(\"b\",B1:C4,A1:A4) → 20 | D2 =LOOKUP(25,A1:B4) → b",
+        "E1 1 | E2 x | E3 x | E4 x | E5 7 | D1 =MATCH(99,E1:E5,1) → 5 | D2 =VLOOKUP(99,E1:E5,1) → 7",
+        "B1 July | D1 =EOMONTH(\"May 2022\",0) → 44712 | D2 =MONTH(B1&1) → 7 | D3 =DATEVALUE(1&B1&21) → 44378",
+        "F1 45000 | F2 45100 | D1 =SUMPRODUCT((MONTH(F1:F3)=3)*A1:A3) → 10 | D2 =RIGHT(\"report.csv\",\"4\") → .csv",
+        "D1 =_xlfn.AGGREGATE(9,3,A1:A4) → 100 | D2 =_xlfn.TEXTJOIN(\"-\",,A3:A6) → 30-40 | D3 =MATCH(10,A1,0) → 1",
+    ] {
+        right(&[("S", &format!("{TENS} | {cells}"))], "");
+    }
+    let name = "D1 =MID(CELL(\"filename\",A1),FIND(\"]\",CELL(\"filename\",A1))+1,31) → S";
+    assert_eq!(shown(&right(&[("S", name)], ""), "D1").1, Value::Text("S".into()));
+}
+
+#[test]
+fn references_to_sheets_with_odd_names_and_to_several_sheets_are_right() {
+    let first = "B1 =' Cash'!A1 → 5 | B2 =SUM(Jan:Mar!A1) → 7 | B3 =SUM(' Cash:Jan'!A1) → 6 | C1 Feb!A1 | B4 =INDIRECT(C1) → 2";
+    right(&[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")], "");
+}
+
+#[test]
+fn names_may_be_constants_or_formulas_and_may_belong_to_one_sheet() {
+    let names = [
+        "name='Vat'>0.19",
+        "name='Grown'>OFFSET(S!$A$1,0,0,COUNT(S!$A$1:$A$99),1)",
+        "name='Large'>SUMIF(Grown,&quot;&gt;25&quot;)",
+        "name='Rate' localSheetId='0'>S!$A$1",
+        "name='Rate' localSheetId='1'>T!$A$1",
+        "name='Block'>S!$A$1:$A$2",
+    ];
+    let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
+    let first = "C1 =Vat*100 → 19 | C2 =SUM(Grown) → 100 | C3 =Rate*10 → 100 | C4 =T!Rate+Large → 73 \
+                 | C5 =SUM(INDIRECT(\"Block\")) → 30 | H2 =Block+1 → 21 | C6 =_xlfn.LET(_xlpm.vat,2,_xlpm.vat) → 2";
+    let mut document =
+        right(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
+    document.name_formula("Vat", "=0.25").unwrap();
+    assert_eq!(shown(&document, "C1").1, Value::Number(25.0));
+    document.name_formula("Vat", "=Vat+Vat").unwrap();
+    assert!(matches!(shown(&document, "C1").1, Value::Error(_)));
+}
+
+#[test]
+fn what_cannot_be_computed_keeps_its_value_and_is_told() {
+    let cells = "A1 5 | B1 =_xll.FETCHPRICE(\"X\") → 12.5 | B2 =B1*A1 → 62.5 | B3:B4 what-if → 1 | B4 2";
+    let (document, losses) = document(&xlsx(&[("S", cells)], ""));
+    assert_eq!(of_formulas(&losses), [3, 0, 0, 0]);
+    assert_eq!(shown(&document, "B2"), ("=B1*A1".to_owned(), Value::Number(62.5)));
+    assert!(notes(&document).contains("FETCHPRICE"));
+}
+
+#[test]
+fn intersections_and_spilled_ranges_go_through_a_file_again() {
+    let cells = "B2 =A1:A4*2 → 40 | C1:C3 {=_xlfn.SEQUENCE(3)} → 1 | D1 =SUM(_xlfn.ANCHORARRAY(C1)) → 6";
+    let exported = file(&right(&[("S", &format!("{TENS} | {cells}"))], ""), Format::Xlsx);
+    let (document, losses) = document(&exported.bytes);
+    assert_eq!([of_formulas(&exported.losses), of_formulas(&losses)], [[0; 4]; 2]);
+    assert_eq!(["B2", "D1"].map(|name| shown(&document, name).0), ["=@A1:A4*2", "=SUM(C1#)"]);
+}

@@ -1,0 +1,312 @@
+//! References that only a file has: to the columns of tables, to several sheets at once, and to names of one
+//! sheet. They become plain references and names.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quick_xml::escape::unescape;
+use quick_xml::events::Event;
+use rustidocs_sheet::address::{Reference, cell_name};
+use rustidocs_sheet::formula::absolute;
+use rustidocs_sheet::formula::convert::push_sheet_name;
+use rustidocs_sheet::{CellRange, Position};
+
+use super::formula;
+use super::layout::range;
+use crate::FileError;
+use crate::package::{Package, attribute, number};
+
+/// Errors that end like the name of a sheet.
+const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#SPILL!", "#CALC!"];
+
+/// The sheets, tables and names of a file. A sheet is known by its position among all of the file.
+#[derive(Default)]
+pub(crate) struct Scope {
+    sheets: Vec<String>,
+    tables: Vec<Table>,
+    /// The new name of each name that belongs to a sheet, by that sheet and the name in lower case.
+    local: BTreeMap<(usize, String), String>,
+}
+
+/// A table (ECMA-376 part 1, 18.5.1.2). Its names are in lower case.
+struct Table {
+    name: String,
+    sheet: usize,
+    /// Its cells, with the rows of headings and totals.
+    range: CellRange,
+    headers: usize,
+    totals: usize,
+    columns: Vec<String>,
+}
+
+/// The sheet and the cell of a formula, as far as it has them.
+pub(crate) type Place = (Option<usize>, Option<Position>);
+
+impl Scope {
+    /// Makes the scope of a file with these sheets.
+    pub(crate) fn new(sheets: Vec<String>) -> Scope {
+        Scope { sheets, ..Scope::default() }
+    }
+
+    /// Returns the number of tables.
+    pub(super) fn tables(&self) -> usize {
+        self.tables.len()
+    }
+
+    /// Reads the tables of the sheet with this position and this path.
+    pub(super) fn read_tables(
+        &mut self,
+        package: &mut Package<'_>,
+        sheet: usize,
+        part: &str,
+    ) -> Result<(), FileError> {
+        for relation in package.relations(part)?.into_iter().filter(|relation| relation.kind == "table") {
+            package.elements(&relation.target, |element| {
+                let name = |name| {
+                    let text = attribute(element, name).unwrap_or_default();
+                    unescape(&text).unwrap_or_default().to_lowercase().replace("_x000a_", "\n")
+                };
+                match (element.local_name().as_ref(), range(element), self.tables.last_mut()) {
+                    ("table", Some(range), _) => self.tables.push(Table {
+                        name: name("displayName"),
+                        sheet,
+                        range,
+                        headers: number(element, "headerRowCount").unwrap_or(1).min(1),
+                        totals: number(element, "totalsRowCount").unwrap_or(0).min(1),
+                        columns: Vec::new(),
+                    }),
+                    ("tableColumn", _, Some(table)) => table.columns.push(name("name")),
+                    _ => {}
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Reads the names of the workbook with this path: each with its sheet, if it has one, and its formula.
+    pub(super) fn read_names(
+        package: &mut Package<'_>,
+        part: &str,
+    ) -> Result<Vec<(String, Option<usize>, String)>, FileError> {
+        let (mut names, mut is_open) = (Vec::<(String, _, String)>::new(), false);
+        package.events(part, |event| {
+            match (event, names.last_mut().filter(|_| is_open)) {
+                (Event::Start(element), _) if element.local_name().as_ref() == "definedName" => {
+                    let name = attribute(&element, "name").unwrap_or_default().into_owned();
+                    names.push((name, number(&element, "localSheetId"), String::new()));
+                    is_open = true;
+                }
+                (Event::Text(text), Some((.., formula))) => formula.push_str(&text),
+                (Event::GeneralRef(name), Some((.., formula))) => {
+                    formula.push_str(&unescape(&format!("&{};", &*name)).unwrap_or_default());
+                }
+                (Event::End(_), _) => is_open = false,
+                _ => {}
+            }
+            Ok(())
+        })?;
+        Ok(names)
+    }
+
+    /// Learns the names of a file. Returns those that can be kept with their formulas, and the number of the
+    /// others. If a name has several meanings, that of a sheet gets the sheet's name behind it.
+    pub(crate) fn define(
+        &mut self,
+        mut names: Vec<(String, Option<usize>, String)>,
+    ) -> (Vec<(String, String)>, usize) {
+        // These belong to filters, to paper, and to functions that older programs lack.
+        names.retain(|(name, ..)| !name.starts_with("_xl"));
+        let mut meanings: BTreeMap<String, usize> = BTreeMap::new();
+        names.iter().for_each(|(name, ..)| *meanings.entry(name.to_lowercase()).or_default() += 1);
+        let mut taken: BTreeSet<String> = meanings.keys().cloned().collect();
+        for (name, sheet, _) in &mut names {
+            let (Some(sheet), lower) = (*sheet, name.to_lowercase()) else { continue };
+            if meanings.get(&lower) != Some(&1) {
+                let of_sheet = self.sheets.get(sheet).map_or("", String::as_str);
+                *name = format!("{name}_{}", of_sheet.replace(|c: char| !c.is_alphanumeric(), ""));
+                while !taken.insert(name.to_lowercase()) {
+                    name.push('_');
+                }
+            }
+            self.local.insert((sheet, lower), name.clone());
+        }
+        let usable = names.iter().filter_map(|(name, sheet, stored)| {
+            let typed = self.typed(stored, (*sheet, None))?;
+            // Without `$`, a name would mean other cells in each formula.
+            let dollars = |formula: &str| formula.matches('$').count();
+            (dollars(&absolute(&typed).ok()?) == dollars(&typed)).then(|| (name.clone(), typed))
+        });
+        let usable: Vec<_> = usable.collect();
+        let others = names.len() - usable.len();
+        (usable, others)
+    }
+
+    /// Returns a formula of the file as people type it. `None` if it refers to another file, or to a table
+    /// that does not exist.
+    pub(crate) fn typed(&self, stored: &str, place: Place) -> Option<String> {
+        let (mut out, mut rest) = (String::with_capacity(stored.len()), stored);
+        while let Some(first) = rest.chars().next() {
+            let is_error = first == '#';
+            let length = if is_error {
+                ERRORS.iter().find(|it| rest.starts_with(*it)).map_or(1, |it| it.len())
+            } else {
+                word_length(rest)?
+            };
+            let (word, after) = rest.split_at(length);
+            rest = if first == '"' || is_error {
+                out.push_str(word);
+                after
+            } else if let Some((sheets, after)) = self.sheets_at(word, after) {
+                self.push_reference(&mut out, sheets?, after)?
+            } else if after.starts_with('[') || length == 0 && first == '[' {
+                let (inside, after) = bracketed(after)?;
+                out.push_str(&self.table(word, place)?.cells(self, inside, place)?);
+                after
+            } else if length == 0 {
+                out.push(first);
+                &rest[first.len_utf8()..]
+            } else {
+                let is_name = !after.starts_with('(');
+                match (self.local_name(place.0, word), self.table(word, place).filter(|_| is_name)) {
+                    (Some(name), _) if is_name => out.push_str(name),
+                    (_, Some(table)) => out.push_str(&table.cells(self, "", place)?),
+                    _ => out.push_str(word),
+                }
+                after
+            };
+        }
+        formula::typed(&out)
+    }
+
+    fn local_name(&self, sheet: Option<usize>, name: &str) -> Option<&String> {
+        self.local.get(&(sheet.filter(|_| !self.local.is_empty())?, name.to_lowercase()))
+    }
+
+    /// Returns the table with this name. Without a name, it is the one around the formula.
+    fn table(&self, name: &str, (sheet, cell): Place) -> Option<&Table> {
+        let is_around = |table: &Table| {
+            Some(table.sheet) == sheet && cell.is_some_and(|at| table.range.contains((at.row, at.col)))
+        };
+        self.tables
+            .iter()
+            .find(|table| if name.is_empty() { is_around(table) } else { table.name == name.to_lowercase() })
+    }
+
+    /// Reads `Jan!` or `Jan:Mar!`, which begins with this word. Returns the positions of the first and the
+    /// last sheet if they exist, and the text behind the `!`.
+    fn sheets_at<'t>(&self, word: &str, after: &'t str) -> Option<(Option<[usize; 2]>, &'t str)> {
+        let find = |name: &str| {
+            self.sheets.iter().position(|sheet| sheet == name || sheet.to_lowercase() == name.to_lowercase())
+        };
+        if let Some(rest) = after.strip_prefix(':') {
+            let (last, after) = rest.split_at(word_length(rest)?);
+            let after = after.strip_prefix('!')?;
+            return Some((Some([find(word)?, find(last)?]), after));
+        }
+        let after = after.strip_prefix('!').filter(|_| !word.is_empty())?;
+        let name = word
+            .strip_prefix('\'')
+            .and_then(|name| name.strip_suffix('\''))
+            .unwrap_or(word)
+            .replace("''", "'");
+        let (first, last) = name.split_once(':').unwrap_or((&name, &name));
+        Some((find(first).zip(find(last)).map(<[usize; 2]>::from), after))
+    }
+
+    /// Writes the cells or the name at the start of a text, for each of some sheets. Returns the rest.
+    fn push_reference<'t>(
+        &self,
+        out: &mut String,
+        [first, last]: [usize; 2],
+        text: &'t str,
+    ) -> Option<&'t str> {
+        let Some((_, length)) = Reference::read(text) else {
+            let (name, after) = text.split_at(word_length(text)?);
+            out.push_str(self.local_name(Some(first), name).map_or(name, String::as_str));
+            return Some(after);
+        };
+        for sheet in first.min(last)..=first.max(last) {
+            out.push_str(if sheet > first.min(last) { "," } else { "" });
+            push_sheet_name(out, &self.sheets[sheet]);
+            out.push_str(&text[..length]);
+        }
+        Some(&text[length..])
+    }
+}
+
+impl Table {
+    /// Returns the address for the inside of a structured reference, such as `[#This Row],[Price]`.
+    fn cells(&self, scope: &Scope, inside: &str, (sheet, cell): Place) -> Option<String> {
+        let (mut items, mut rest) = (Vec::new(), inside.trim_start_matches(' '));
+        if !rest.starts_with('[') {
+            (items, rest) = (Vec::from_iter((!inside.is_empty()).then_some(inside)), "");
+        }
+        while !rest.is_empty() {
+            let (item, after) = bracketed(rest)?;
+            items.push(item);
+            rest = after.trim_start_matches([',', ':', ' ']);
+        }
+        let CellRange { first_row, last_row, first_col, last_col } = self.range;
+        let data = [first_row + self.headers, last_row.checked_sub(self.totals)?];
+        let (mut rows, mut cols, mut is_fixed) = (Vec::new(), Vec::new(), true);
+        for item in items {
+            match item.to_lowercase().as_str() {
+                "#all" => rows.extend([first_row, last_row]),
+                "#data" => rows.extend(data),
+                "#headers" => rows.push((self.headers > 0).then_some(first_row)?),
+                "#totals" => rows.push((self.totals > 0).then_some(last_row)?),
+                "#this row" => {
+                    rows.push(cell.map(|at| at.row).filter(|row| (data[0]..=data[1]).contains(row))?);
+                    is_fixed = false;
+                }
+                name => {
+                    cols.push(first_col + self.columns.iter().position(|column| *column == unescaped(name))?)
+                }
+            }
+        }
+        let ends = |found: &[usize], all: [usize; 2]| {
+            found.iter().min().zip(found.iter().max()).map_or(all, |(min, max)| [*min, *max])
+        };
+        let (rows, cols) = (ends(&rows, data), ends(&cols, [first_col, last_col]));
+        let [from, to] = [0, 1].map(|end| {
+            let name = cell_name(rows[end], cols[end]);
+            let (letters, digits) = name.split_at(name.find(|c: char| c.is_ascii_digit()).unwrap_or(0));
+            format!("${letters}{}{digits}", if is_fixed { "$" } else { "" })
+        });
+        let mut out = String::new();
+        if cell.is_none() || sheet != Some(self.sheet) {
+            push_sheet_name(&mut out, scope.sheets.get(self.sheet)?);
+        }
+        Some(if from == to { out + &from } else { format!("{out}{from}:{to}") })
+    }
+}
+
+/// Returns the length in bytes of the word or the quoted text at the start. `None` if a quote does not end.
+fn word_length(text: &str) -> Option<usize> {
+    let Some(quote) = text.chars().next().filter(|first| matches!(first, '"' | '\'')) else {
+        return Some(text.find(|c: char| !c.is_alphanumeric() && !"_.$\\".contains(c)).unwrap_or(text.len()));
+    };
+    let mut end = 0;
+    while text[end..].starts_with(quote) {
+        end += text[end + 1..].find(quote)? + 2;
+    }
+    Some(end)
+}
+
+/// Returns the inside of the square brackets at the start of a text, and the rest. `'` escapes a letter.
+fn bracketed(text: &str) -> Option<(&str, &str)> {
+    let (mut depth, mut letters) = (0, text.strip_prefix('[')?.char_indices());
+    loop {
+        match letters.next()? {
+            (_, '\'') => _ = letters.next(),
+            (_, '[') => depth += 1,
+            (at, ']') if depth == 0 => return Some((&text[1..=at], &text[at + 2..])),
+            (_, ']') => depth -= 1,
+            _ => {}
+        }
+    }
+}
+
+fn unescaped(name: &str) -> String {
+    name.split("''").map(|part| part.replace('\'', "")).collect::<Vec<_>>().join("'")
+}
