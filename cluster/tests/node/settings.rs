@@ -29,7 +29,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("auto-aof-rewrite-min-size", "tests/node/settings.rs"),
     ("auto-aof-rewrite-percentage", "tests/node/settings.rs"),
     ("availability-zone", "tests/node/info.rs"),
-    ("bind", "tests/node/replication.rs"),
+    ("bind", "tests/node/configuration.rs"),
     ("busy-reply-threshold", "tests/node/lua.rs"),
     ("client-output-buffer-limit", "tests/node/clients.rs"),
     ("client-query-buffer-limit", "tests/node/bad_input.rs"),
