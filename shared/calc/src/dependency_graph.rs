@@ -116,6 +116,12 @@ impl DependencyGraph {
 pub(super) fn reading_parts(formula: &Node) -> Option<Vec<Node>> {
     fn collect(node: &mut Node, parts: &mut Vec<Node>) {
         let name = format!(" {} ", name_of(node));
+        if let (true, Node::FunctionKind { args, .. }) = (MATCHING.contains(&name), &mut *node) {
+            // Only its ranges count together. A rewritten condition is large.
+            for arg in args.iter_mut().filter(|arg| range(arg, (1, 1)).is_none()) {
+                collect(&mut std::mem::replace(arg, Node::EmptyArgKind), parts);
+            }
+        }
         if range(node, (1, 1)).is_none() && !MATCHING.contains(&name) && !VOLATILE.contains(&name) {
             each_child(node, &mut |child| collect(child, parts));
         } else if !parts.contains(node) {
