@@ -35,7 +35,7 @@ pub struct IronCalc {
     skipped: Vec<Skipped>,
 }
 
-/// What is known of a formula that may stand in many cells.
+/// The shape and the references of a formula that many cells may share.
 struct SharedFormula {
     /// True if it may have several values.
     spills: bool,

@@ -62,7 +62,7 @@ pub(super) struct Rewriter {
     about_sheets: u32,
     /// True if a formula reads the numbers of used rows.
     reads_used_rows: bool,
-    /// What each name stands for, by the name in lower case. `None` for a function.
+    /// The parsed formula of each name, by the name in lower case. `None` for a function.
     names: HashMap<String, Option<Node>>,
 }
 
