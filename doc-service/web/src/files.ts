@@ -43,7 +43,7 @@ export function openFile(): void {
     const file = input.files?.[0]
     if (file === undefined) return
     const isTable = /\.(csv|tsv|tab)$/i.test(file.name)
-    const isSheet = /^[^.]*$|\.(xls[xm]?|ods)$/i.test(file.name)
+    const isSheet = /^[^.]*$|\.(xls[xmb]?|ods)$/i.test(file.name)
     void (isTable ? openText(file) : isSheet ? make(file, {}) : makeTexts(file.name, file)).catch(notOpened(file.name))
   })
   input.click()
