@@ -60,6 +60,14 @@ impl App {
         let Some(OpenDocument { page, handle, ready: true, .. }) = &self.open else { return };
         let title = self.title(&handle.document);
         match page {
+            Page::Sheet(page) if is_printed => {
+                let (window, content) = (window.clone(), page.model().content());
+                relm4::spawn_local(async move {
+                    if let Err(words) = print(&window, &title, content, None).await {
+                        tell(&window, tr("The sheet was not printed"), &words);
+                    }
+                });
+            }
             Page::Sheet(page) => save(window, title, page.model().content()),
             Page::Text(page) if is_printed => {
                 text_files::print(window, handle.clone(), title, page.model().source())
@@ -134,8 +142,11 @@ async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetConte
     let Some(path) = choose(window, action, tr("Save as File"), tr("_Save"), Some(&name)).await else {
         return Ok(());
     };
+    if path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("pdf")) {
+        return print(window, title, content, Some(path)).await;
+    }
     let format = Format::of_name(&path.to_string_lossy())
-        .ok_or(tr("The name of a file ends with .xlsx, .csv or .tsv.").to_owned())?;
+        .ok_or(tr("The name of a file ends with .xlsx, .csv, .tsv or .pdf.").to_owned())?;
     let make = move || {
         let sheet = (format != Format::Xlsx).then_some(content.sheet.as_str());
         // The shown values may be older than the last edit.
@@ -147,6 +158,24 @@ async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetConte
         return Ok(());
     }
     in_background(move || fs::write(&path, made.bytes)).await?.map_err(|error| error.to_string())
+}
+
+/// Prints the shown sheet, or writes it as a PDF.
+async fn print(
+    window: &adw::ApplicationWindow,
+    title: &str,
+    content: SheetContent,
+    pdf: Option<PathBuf>,
+) -> Result<(), String> {
+    let make = move || {
+        let values = file::values(&content.workbook).map_err(sentence)?;
+        let sheet = content.workbook.sheet_named(&content.sheet).ok_or_else(String::new)?;
+        values
+            .pages(&content.workbook, sheet)
+            .map_err(|_| tr("It has too many pages. Call the cells to print “Print_Area”.").to_owned())
+    };
+    let pages = in_background(make).await??;
+    crate::ui::printing::run(window.upcast_ref(), crate::sheet::paper::operation(title, pages), pdf).await
 }
 
 /// Lets the person choose a file.

@@ -150,7 +150,7 @@ pub enum AppMsg {
     FromFile(NewSheet),
     /// Asks where to save the open document as a file.
     SaveFile,
-    /// Prints the open text.
+    /// Prints the open document.
     Print,
     /// Opens a dialog.
     Ask(Ask),
@@ -356,7 +356,7 @@ impl App {
         };
         self.window.show_page(page.widget(), self.server.page(&id).is_some());
         self.window.enable("save-file", true);
-        self.window.enable("print", kind == Kind::Text);
+        self.window.enable("print", true);
         self.window.select(Some(&id));
         self.note_opened(&id);
         self.open_comments(&handle, &page);

@@ -3,8 +3,8 @@
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_sheet::{CellRange, Chart, ChartChange, ChartKind, DataLayout, Position};
-use shared::limits::CHART_TITLE_CHARS_MAX;
+use rustidocs_sheet::{CellRange, Chart, ChartChange, ChartKind, DataLayout, Position, Stacking};
+use shared::limits::{CHART_TITLE_CHARS_MAX, TEXT_BOX_CHARS_MAX};
 
 use crate::i18n::tr;
 use crate::ui::dialogs::confirm_on_return;
@@ -19,6 +19,9 @@ pub fn kind_name(kind: ChartKind) -> &'static str {
         ChartKind::Line => tr("Lines"),
         ChartKind::Pie => tr("Pie"),
         ChartKind::Scatter => tr("Scatter"),
+        ChartKind::Area => tr("Areas"),
+        ChartKind::Picture => tr("Picture"),
+        ChartKind::Text => tr("Text box"),
     }
 }
 
@@ -38,13 +41,19 @@ pub fn ask(
         entry
     };
     let title = entry(tr("Title"), &chart.title);
-    title.set_max_length(CHART_TITLE_CHARS_MAX as i32);
+    title.set_max_length(if chart.kind == ChartKind::Text {
+        TEXT_BOX_CHARS_MAX
+    } else {
+        CHART_TITLE_CHARS_MAX
+    } as i32);
     let before = range.map(range_name).unwrap_or_default();
     let cells = entry(tr("Cells, such as A1:C9"), &before);
     let check = |label: &str, is_on| gtk::CheckButton::builder().label(label).active(is_on).build();
     let row = check(tr("The first row has names"), chart.layout.header_row);
     let col = check(tr("The first column has names"), chart.layout.header_col);
     let series = check(tr("Each row is a series"), chart.layout.series_in_rows);
+    let was_stacked = chart.stacking != Stacking::None;
+    let stacked = check(tr("Stack the series"), was_stacked);
 
     let form = gtk::Grid::builder().row_spacing(8).column_spacing(12).build();
     let lines: [(&str, &gtk::Widget); 3] = [
@@ -52,12 +61,13 @@ pub fn ask(
         (tr("Title"), title.upcast_ref()),
         (tr("Cells"), cells.upcast_ref()),
     ];
-    for (line, (label, widget)) in (0..).zip(lines) {
+    for (line, (label, widget)) in (0..).zip(lines).filter(|(line, _)| chart.kind.draws_cells() || *line == 1)
+    {
         form.attach(&gtk::Label::builder().label(label).xalign(1.0).build(), 0, line, 1, 1);
         widget.set_hexpand(true);
         form.attach(widget, 1, line, 1, 1);
     }
-    for (line, button) in (3..).zip([&row, &col, &series]) {
+    for (line, button) in (3..).zip([&row, &col, &series, &stacked]).filter(|_| chart.kind.draws_cells()) {
         wrap_label(button);
         form.attach(button, 1, line, 1, 1);
     }
@@ -96,6 +106,11 @@ pub fn ask(
             title: Some(title).filter(|title| *title != old_title),
             data: range_named(&cells.text()).filter(|_| cells.text() != before),
             layout: Some(layout).filter(|layout| *layout != old_layout),
+            stacking: (stacked.is_active() != was_stacked).then_some(if was_stacked {
+                Stacking::None
+            } else {
+                Stacking::Stacked
+            }),
             ..ChartChange::default()
         });
     });

@@ -70,6 +70,10 @@ mod imp {
         pub(super) at: Cell<Position>,
         /// Width and height of the whole chart, pixels.
         pub(super) size: Cell<(f64, f64)>,
+        /// Distance from the corner of that cell, pixels.
+        pub(super) offset: Cell<[u32; 2]>,
+        /// True for a picture or a text box. They have no paper and no frame.
+        pub(super) is_bare: Cell<bool>,
         /// Width and height that are hidden at the left and at the top, pixels.
         pub(super) hidden: Cell<(f64, f64)>,
         /// A drag that moves the chart, or resizes it if the flag is true, and its distance.
@@ -125,8 +129,11 @@ impl ChartView {
         self.imp().on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Sets the cell at the upper left corner, and the size in pixels.
-    pub fn set_place(&self, at: Position, [width, height]: [u32; 2]) {
+    /// Sets the cell at the upper left corner, and takes the size from a chart.
+    pub fn set_place(&self, at: Position, chart: &rustidocs_sheet::Chart) {
+        let [width, height] = chart.size;
+        self.imp().offset.set(chart.offset);
+        self.imp().is_bare.set(!chart.kind.draws_cells());
         self.imp().at.set(at);
         self.imp().size.set((f64::from(width), f64::from(height)));
     }
@@ -163,7 +170,8 @@ impl ChartView {
             None => {}
         }
         let (x, y, ..) = grid.cell_area(self.at());
-        let (x, y) = (x + shift.0, y + shift.1);
+        let [across, down] = self.imp().offset.get().map(f64::from);
+        let (x, y) = (x + across + shift.0, y + down + shift.1);
         let first = grid.pane_start(self.at());
         let (left, top) = (x.max(first.0), y.max(first.1));
         let (right, bottom) = ((x + size.0).min(grid.width().into()), (y + size.1).min(grid.height().into()));
@@ -195,7 +203,10 @@ impl ChartView {
         let size = self.imp().size.get();
         let size = drag.map_or(size, |_| (hidden.0 + allocated.0, hidden.1 + allocated.1));
         let whole = rectangle(-hidden.0, -hidden.1, size.0, size.1);
-        snapshot.append_color(&paper, &whole);
+        let is_bare = self.imp().is_bare.get();
+        if !is_bare {
+            snapshot.append_color(&paper, &whole);
+        }
         match &*self.imp().content.borrow() {
             Content::Nothing => {}
             Content::Picture(texture) => snapshot.append_texture(texture, &whole),
@@ -212,7 +223,8 @@ impl ChartView {
         }
         let accent = color("accent_bg_color", gdk::RGBA::BLUE);
         let line = gdk::RGBA::new(ink.red(), ink.green(), ink.blue(), 0.25);
-        let (color, width) = if self.is_focus() { (accent, 2.0) } else { (line, 1.0) };
+        let (color, width) =
+            if self.is_focus() { (accent, 2.0) } else { (line, if is_bare { 0.0 } else { 1.0 }) };
         let frame = gtk::gsk::RoundedRect::from_rect(whole, 0.0);
         snapshot.append_border(&frame, &[width; 4], &[color; 4]);
         if self.is_focus() {

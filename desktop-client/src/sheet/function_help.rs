@@ -53,7 +53,7 @@ impl FunctionHelp {
     /// Explains a function. The parameter for this argument is bold.
     pub fn explain(&self, function: &Function, argument: usize) {
         self.clear();
-        let Function { name, parameters, result } = function;
+        let Function { name, parameters, result, .. } = function;
         let current = function.parameter(argument);
         let parameter = |(at, name): (usize, &&str)| {
             let name = escaped(name);

@@ -26,6 +26,7 @@ pub mod function_help;
 pub mod grid;
 pub mod notice;
 pub mod page;
+pub(crate) mod paper;
 pub mod replace_bar;
 mod sort_dialog;
 mod strokes;

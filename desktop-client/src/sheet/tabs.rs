@@ -23,6 +23,17 @@ pub enum TabEvent {
     Delete(usize),
 }
 
+/// A sheet among the tabs.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Tab {
+    /// Its name.
+    pub name: String,
+    /// The colour below its name.
+    pub color: Option<gtk::gdk::RGBA>,
+    /// True if it is left out.
+    pub hidden: bool,
+}
+
 type OnEvent = Rc<RefCell<Option<Box<dyn Fn(TabEvent)>>>>;
 
 /// The row of tabs, with a button that adds a sheet.
@@ -33,7 +44,7 @@ pub struct Tabs {
     /// Scroll position of the row.
     scrolled: gtk::Adjustment,
     on_event: OnEvent,
-    names: Rc<RefCell<(Vec<String>, usize)>>,
+    names: Rc<RefCell<(Vec<Tab>, usize)>>,
 }
 
 impl Tabs {
@@ -71,16 +82,19 @@ impl Tabs {
         self.on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Shows tabs with these names. `shown` is the position of the visible sheet.
-    pub fn set(&self, names: Vec<String>, shown: usize) {
+    /// Shows the tabs of these sheets. `shown` is the position of the visible sheet.
+    pub fn set(&self, names: Vec<Tab>, shown: usize) {
         if *self.names.borrow() == (names.clone(), shown) {
             return;
         }
         while let Some(button) = self.buttons.first_child() {
             self.buttons.remove(&button);
         }
-        for (place, name) in names.iter().enumerate() {
-            let tab = self.tab(place, name, place == shown);
+        for (place, sheet) in names.iter().enumerate().filter(|(_, sheet)| !sheet.hidden) {
+            let tab = self.tab(place, &sheet.name, place == shown);
+            if let Some(color) = sheet.color {
+                underline(&tab, color);
+            }
             self.buttons.append(&tab);
             if place == shown {
                 self.reveal(&tab);
@@ -138,6 +152,12 @@ impl Default for Tabs {
     }
 }
 
+fn underline(tab: &gtk::ToggleButton, color: gtk::gdk::RGBA) {
+    let style = gtk::CssProvider::new();
+    style.load_from_data(&format!("button {{ box-shadow: inset 0 -4px {color}; }}"));
+    tab.style_context().add_provider(&style, gtk::STYLE_PROVIDER_PRIORITY_APPLICATION);
+}
+
 fn report(on_event: &OnEvent, event: TabEvent) {
     if let Some(on_event) = on_event.borrow().as_ref() {
         on_event(event);
@@ -180,7 +200,8 @@ mod tests {
             let tabs = Tabs::new();
             let window = gtk::Window::builder().default_width(400).child(tabs.widget()).build();
             window.present();
-            let names: Vec<String> = (1..=30).map(|number| format!("Sheet{number}")).collect();
+            let names: Vec<Tab> =
+                (1..=30).map(|number| Tab { name: format!("Sheet{number}"), ..Tab::default() }).collect();
             tabs.set(names.clone(), 29);
             let row = tabs.scrolled.clone();
             wait_for("the last tab", || row.value() > 0.0 && row.value() + row.page_size() >= row.upper());

@@ -35,6 +35,7 @@ pub mod other_roots;
 pub mod panel;
 pub mod people;
 pub mod pixels;
+pub(crate) mod printing;
 pub mod share;
 pub mod sidebar;
 pub mod status_bar;

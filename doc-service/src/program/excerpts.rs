@@ -60,7 +60,7 @@ pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec
 pub(super) fn charts(workbook: &Workbook, document: &str) -> Charts {
     let all =
         workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |(id, chart)| (sheet, id, chart)));
-    let charts = all.map(|(sheet, id, chart)| {
+    let charts = all.filter(|(.., chart)| chart.kind.draws_cells()).map(|(sheet, id, chart)| {
         let cells =
             || format!("{} {}", sheet.name(), chart.range(sheet).map(|it| it.name()).unwrap_or_default());
         ListedChart {
@@ -79,10 +79,13 @@ pub(super) fn chart(
     id: &str,
     is_dark: bool,
 ) -> Result<String, Problem> {
-    let found = workbook.sheets().iter().find_map(|sheet| Some((sheet, sheet.chart(id)?)));
+    let found = workbook
+        .sheets()
+        .iter()
+        .find_map(|sheet| Some((sheet, sheet.chart(id).filter(|chart| chart.kind.draws_cells())?)));
     let deleted = || Problem::new(StatusCode::CONFLICT, "chart_deleted", "this chart was deleted");
     let (sheet, chart) = found.ok_or_else(deleted)?;
-    let svg = values.plot(sheet, chart).and_then(|plot| plot.svg(is_dark));
+    let svg = values.plot(workbook, sheet, chart).and_then(|plot| plot.svg(is_dark));
     let svg = svg.map_err(|why| Problem::new(StatusCode::CONFLICT, why.code(), why))?;
     // The picture names its size in its own units, which are finer than pixels.
     let [width, height] = chart.size;

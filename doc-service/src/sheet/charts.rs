@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::chart::{Plot, Unfit};
-use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet};
+use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet, Stacking, Workbook};
 use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
 use ts_rs::TS;
@@ -27,6 +27,10 @@ pub struct ShownChart {
     pub layout: DataLayout,
     /// Row and column of its upper left corner.
     pub at: [usize; 2],
+    /// Distance from the corner of that cell, pixels across and down.
+    pub offset: [u32; 2],
+    /// How its series lie on each other.
+    pub stacking: Stacking,
     /// Width and height, pixels.
     pub size: [u32; 2],
     /// Two corners of its cells. Missing if they were deleted.
@@ -96,6 +100,7 @@ impl Pictures {
     /// the browser knows that. The flag is true if pictures are left for another message.
     pub(super) fn update(
         &mut self,
+        workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
         drawn: &mut Drawn,
@@ -114,6 +119,8 @@ impl Pictures {
                 caption: chart.title.clone(),
                 layout: chart.layout,
                 at: [row, col],
+                offset: chart.offset,
+                stacking: chart.stacking,
                 size: chart.size,
                 range: chart
                     .range(sheet)
@@ -129,7 +136,7 @@ impl Pictures {
                 charts.push(shown);
                 continue;
             }
-            let picture = values.plot(sheet, chart).and_then(|plot| {
+            let picture = values.plot(workbook, sheet, chart).and_then(|plot| {
                 shown.caption.clone_from(&plot.title);
                 shown.series = plot.series.len();
                 drawn.picture(plot, self.is_dark)
@@ -153,6 +160,11 @@ impl Pictures {
     }
 }
 
+/// Returns true if a chart of the sheet may draw any cell of the workbook.
+pub(super) fn draw_apart(sheet: &Sheet) -> bool {
+    sheet.charts().any(|(_, chart)| !chart.series.is_empty())
+}
+
 /// Returns true if a chart of the sheet draws one of these cells.
 pub(super) fn draw_any(sheet: &Sheet, cells: &[Position]) -> bool {
     let mut ranges = sheet.charts().filter_map(|(_, chart)| chart.range(sheet));
@@ -174,7 +186,8 @@ mod tests {
         let mut pictures = Pictures::default();
         let update = |document: &SheetDocument, pictures: &mut Pictures| {
             let sheet = document.workbook().sheet("s0").unwrap();
-            let (charts, _) = pictures.update(sheet, &Values::default(), &mut Drawn::default());
+            let (charts, _) =
+                pictures.update(document.workbook(), sheet, &Values::default(), &mut Drawn::default());
             charts
                 .map(|charts| charts.into_iter().map(|chart| (chart.svg.is_some(), chart.problem)).collect())
         };
@@ -207,7 +220,7 @@ mod tests {
         let mut open = |is_dark| {
             let mut pictures = Pictures { is_dark, ..Pictures::default() };
             let sheet = document.workbook().sheet("s0").unwrap();
-            let (charts, _) = pictures.update(sheet, &Values::default(), &mut drawn);
+            let (charts, _) = pictures.update(document.workbook(), sheet, &Values::default(), &mut drawn);
             (charts.unwrap().remove(0).svg.unwrap(), drawn.0.len())
         };
         let (first, second, dark) = (open(false), open(false), open(true));

@@ -54,6 +54,7 @@ pub(crate) mod people;
 pub mod request;
 mod search;
 pub mod session;
+mod shown_cell;
 pub mod socket;
 mod summary;
 pub mod tables;

@@ -13,7 +13,7 @@ use rustidocs_document::people::person::Person;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Bounds, Refusal, User};
 use rustidocs_sheet::changes::REORDERED;
-use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, Position, Sheet, SheetDocument, SheetId};
+use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, Position, SheetDocument, SheetId};
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
 use shared::rt::time::{Duration, Instant};
@@ -111,7 +111,7 @@ impl SheetSession {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
             return Err(CloseReason::Full("people in this sheet"));
         }
-        let Some(first) = self.document.workbook().sheets().first() else {
+        let Some(first) = self.document.workbook().first_shown() else {
             return Err(CloseReason::Damaged("the document has no sheet".into()));
         };
         self.joined += 1;
@@ -229,13 +229,17 @@ impl SheetSession {
         if Arc::ptr_eq(&before, &self.values) {
             return;
         }
+        self.touch_charts();
         let shown: BTreeSet<SheetId> = self.clients.values().map(|client| client.sheet.clone()).collect();
         for sheet in shown {
             let changed = self.values.changed_since(&before, &sheet);
             self.touch(&sheet, &changed);
-            // A new value may make another cell a duplicate, or no duplicate any more.
-            let spreads = self.document.workbook().sheet(&sheet).is_some_and(Sheet::finds_duplicates);
-            if spreads && !changed.is_empty() {
+            if self
+                .document
+                .workbook()
+                .sheet(&sheet)
+                .is_some_and(|sheet| self.values.restyles(&before, sheet))
+            {
                 self.clients_of(&sheet).for_each(|client| client.stale.view = true);
             }
         }
@@ -304,6 +308,7 @@ impl SheetSession {
         if changes.iter().any(Change::moves_cells) {
             self.layouts.changed();
         }
+        self.touch_charts();
         for change in changes {
             match change {
                 Change::Sheets | Change::Names => {
@@ -343,6 +348,14 @@ impl SheetSession {
 
     fn clients_of(&mut self, sheet: &SheetId) -> impl Iterator<Item = &mut SheetClient> {
         self.clients.values_mut().filter(move |client| client.sheet == *sheet)
+    }
+
+    /// Marks those charts as outdated whose cells may be in any sheet.
+    fn touch_charts(&mut self) {
+        for client in self.clients.values_mut() {
+            client.stale.charts |=
+                self.document.workbook().sheet(&client.sheet).is_some_and(charts::draw_apart);
+        }
     }
 
     /// Marks cells as outdated.

@@ -2,15 +2,14 @@
 
 use std::ops::Range;
 
+use rustidocs_calc::Values;
 use rustidocs_calc::view::tools::Tools;
 use rustidocs_calc::view::validation::Offer;
-use rustidocs_calc::{RenderedCell, Values};
 use rustidocs_editor::User;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::format::choices::Choice;
 use rustidocs_sheet::rules::{StoredRule, Test};
-use rustidocs_sheet::style::{Align, Borders, VerticalAlign};
-use rustidocs_sheet::{Axis, CellKey, CellRange, Locale, Position, Sheet, Workbook, notes};
+use rustidocs_sheet::{Axis, CellRange, Locale, Position, Sheet, SheetProperties, Workbook, notes};
 use serde::Serialize;
 use shared::limits::{
     SHEET_SHOWN_CHARS_MAX, SHEET_SHOWN_NAMES_MAX, SHEET_SIZE_RUNS_MAX, SHEET_VIEW_CELLS_MAX,
@@ -19,6 +18,7 @@ use ts_rs::TS;
 
 use super::charts::ShownChart;
 use super::client;
+pub use super::shown_cell::ShownCell;
 use super::tables::TableNews;
 
 /// One message.
@@ -125,8 +125,12 @@ pub struct FollowedDraft {
 }
 
 /// A sheet among the tabs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[ts(optional_fields)]
 pub struct Tab {
+    /// Its settings, unless they are the usual ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub properties: Option<SheetProperties>,
     /// Its id.
     pub id: String,
     /// Its name.
@@ -210,71 +214,6 @@ pub struct AxisSizes {
     pub usual: f64,
     /// Runs of lines with another size: position of the first, number, pixels. A hidden line has 0 pixels.
     pub runs: Vec<(usize, usize, f64)>,
-}
-
-/// A visible cell. Without `text` it shows nothing.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
-pub struct ShownCell {
-    /// Its row and column.
-    pub at: [usize; 2],
-    /// The text that it shows.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    #[ts(as = "Option<_>")]
-    pub text: String,
-    /// The text that must be typed to get its content, if that is not `text`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub typed: Option<String>,
-    /// True if `typed` is left out because of its length. Then only `select` tells the content.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub long: bool,
-    /// `center` or `right`.
-    #[serde(default, skip_serializing_if = "is_left")]
-    #[ts(as = "Option<_>")]
-    pub align: Align,
-    /// True if the text is a number, which must not be cut.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub number: bool,
-    /// True if the text is an error.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub error: bool,
-    /// Bold letters.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub bold: bool,
-    /// Italic letters.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub italic: bool,
-    /// Underlined letters.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub underline: bool,
-    /// Letters that are struck through.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub strike: bool,
-    /// Colour of the letters, `#rrggbb`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub color: Option<String>,
-    /// Colour of the cell, `#rrggbb`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub fill: Option<String>,
-    /// `top` or `middle`.
-    #[serde(default, skip_serializing_if = "is_bottom")]
-    #[ts(as = "Option<_>")]
-    pub vertical: VerticalAlign,
-    /// True if a long text is shown in several lines.
-    #[serde(default, skip_serializing_if = "is_false")]
-    #[ts(as = "Option<_>")]
-    pub wrap: bool,
-    /// Lines at the sides, in the form in which styles have them.
-    #[serde(default, skip_serializing_if = "has_none")]
-    #[ts(as = "Option<_>")]
-    pub borders: Borders,
 }
 
 /// Content of a cell.
@@ -378,6 +317,10 @@ pub struct Forms {
     pub text: String,
     /// A table.
     pub html: String,
+    /// The pages for a printer as SVG, if they were asked for instead.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<_>", optional)]
+    pub pages: Vec<String>,
 }
 
 impl Content {
@@ -394,59 +337,6 @@ impl Content {
             note: sheet.note(*active).and_then(|note| note.get(&user.name)).map(|text| text.to_string()),
             choices: values.offer(workbook, id, Position { row, col }).map(ShownValidation::of),
         })
-    }
-}
-
-impl ShownCell {
-    /// Returns what a cell shows and holds, up to this number of characters for both.
-    pub fn of(
-        workbook: &Workbook,
-        sheet: &Sheet,
-        values: &Values,
-        at: Position,
-        chars_max: usize,
-    ) -> Option<ShownCell> {
-        let key: CellKey = sheet.key_at(at.row, at.col)?;
-        // A formula that is not computed yet shows nothing.
-        let rendered =
-            values.render(sheet, key).or_else(|| sheet.cell(key).map(|_| RenderedCell::default()))?;
-        let mut cell = ShownCell::from_rendered(rendered, at, chars_max);
-        let typed = workbook.typed(sheet, key);
-        if typed != cell.text {
-            cell.long = typed.chars().chain(cell.text.chars()).nth(chars_max).is_some();
-            cell.typed = (!cell.long).then_some(typed);
-        }
-        Some(cell)
-    }
-
-    /// Returns a cell with this appearance.
-    pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> ShownCell {
-        let RenderedCell { text, align, number, error, bold, italic, underline, strike, color, fill, .. } =
-            rendered;
-        let RenderedCell { vertical, wrap, borders, .. } = rendered;
-        let end = text.char_indices().nth(chars_max).map_or(text.len(), |(end, _)| end);
-        let mut text = text;
-        text.truncate(end);
-        let number = number.is_some();
-        let at = [at.row, at.col];
-        ShownCell {
-            at,
-            text,
-            typed: None,
-            long: false,
-            align,
-            number,
-            error,
-            bold,
-            italic,
-            underline,
-            strike,
-            color,
-            fill,
-            vertical,
-            wrap,
-            borders,
-        }
     }
 }
 
@@ -479,13 +369,13 @@ impl View {
 
 impl ShownRule {
     /// Returns the conditional formats of a sheet.
-    pub fn all(sheet: &Sheet) -> Vec<ShownRule> {
+    pub fn all(workbook: &Workbook, sheet: &Sheet) -> Vec<ShownRule> {
         let shown = |stored: &StoredRule| ShownRule {
             id: stored.id.to_string(),
             range: corners(&stored.range),
             test: stored.rule.test,
-            values: stored.shown_values(sheet),
-            fill: stored.rule.style.fill.clone(),
+            values: stored.shown_values(workbook, sheet),
+            fill: stored.rule.swatch(),
         };
         sheet.rules().iter().map(shown).collect()
     }
@@ -571,20 +461,4 @@ impl Sizes {
         };
         Sizes { rows: axis(Axis::Row), cols: axis(Axis::Col) }
     }
-}
-
-fn is_false(value: &bool) -> bool {
-    !value
-}
-
-fn is_left(align: &Align) -> bool {
-    *align == Align::Left
-}
-
-fn is_bottom(vertical: &VerticalAlign) -> bool {
-    *vertical == VerticalAlign::Bottom
-}
-
-fn has_none(borders: &Borders) -> bool {
-    *borders == Borders::default()
 }

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ironcalc_base::expressions::parser::Node;
+use rustidocs_sheet::formula::functions::{Trait, has, is_criterion};
 
-use super::rewrite::{each_child, name_of};
+use super::rewrite::name_of;
 
 /// Most different ranges. To look through more of them would take longer than it saves.
 const RANGES_MAX: usize = 10_000;
@@ -18,17 +19,6 @@ const REFERENCES_MAX: usize = 1 << 21;
 /// Most formulas that are computed without the others, and most looks at ranges to find them.
 const DEPENDENTS_MAX: usize = 10_000;
 const LOOKS_MAX: usize = 1_000_000;
-
-/// Functions with another value each time.
-const VOLATILE: &str = " TODAY NOW RAND RANDBETWEEN ";
-
-/// Functions that may read more than the values of the cells in their arguments, or whose values change.
-const OPAQUE: &str =
-    " OFFSET INDIRECT CELL INFO SUBTOTAL LOOKUP FORMULATEXT ISFORMULA SHEET SHEETS RANDARRAY ";
-
-/// Functions that compare the cells of ranges. They may read a small range as if it were as large as another
-/// one.
-const MATCHING: &str = " COUNTIF COUNTIFS SUMIF SUMIFS AVERAGEIF AVERAGEIFS MAXIFS MINIFS ";
 
 /// Sheet, row and column, in the engine's positions.
 pub(super) type Address = (u32, i32, i32);
@@ -59,6 +49,11 @@ impl CellRange {
     pub(super) fn len(&self) -> usize {
         let lines = |first: i32, last: i32| last.abs_diff(first) as usize + 1;
         lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
+    }
+
+    /// Returns the part above a row that is returned for its sheet.
+    pub(super) fn above(self, end: impl FnOnce(u32) -> i32) -> CellRange {
+        CellRange { last: (self.last.0.min(end(self.sheet)).max(self.first.0), self.last.1), ..self }
     }
 
     pub(super) fn cells(self) -> impl Iterator<Item = Address> {
@@ -96,12 +91,13 @@ impl DependencyGraph {
         *self = DependencyGraph { any: true, ..DependencyGraph::default() };
     }
 
-    /// Adds the cells that the formula in a cell reads. It is given by its [`reading_parts`].
-    pub(super) fn add(&mut self, parts: &[Node], at: Address) {
+    /// Adds the cells that the formula in a cell reads.
+    pub(super) fn add(&mut self, formula: &Node, at: Address) {
         let has_room = !self.any && self.ranges.len() < RANGES_MAX && self.references < REFERENCES_MAX;
-        let read = || parts.iter().map(|part| ranges(part, (at.1, at.2))).collect::<Option<Vec<_>>>();
-        let Some(ranges) = has_room.then(read).flatten() else { return self.add_all() };
-        for range in ranges.into_iter().flatten() {
+        let Some(ranges) = has_room.then(|| ranges(formula, (at.1, at.2))).flatten() else {
+            return self.add_all();
+        };
+        for range in ranges {
             self.references += if range.len() <= SMALL_RANGE_CELLS_MAX {
                 range.cells().filter(|cell| self.cells.insert((*cell, at))).count()
             } else {
@@ -109,29 +105,6 @@ impl DependencyGraph {
             };
         }
     }
-}
-
-/// Returns the different parts of a formula that read cells. `None` if it may read any cell. A rewritten
-/// formula is large, so this is done once for all cells that share it.
-pub(super) fn reading_parts(formula: &Node) -> Option<Vec<Node>> {
-    fn collect(node: &mut Node, parts: &mut Vec<Node>) {
-        let name = format!(" {} ", name_of(node));
-        if let (true, Node::FunctionKind { args, .. }) = (MATCHING.contains(&name), &mut *node) {
-            // Only its ranges count together. A rewritten condition is large.
-            for arg in args.iter_mut().filter(|arg| range(arg, (1, 1)).is_none()) {
-                collect(&mut std::mem::replace(arg, Node::EmptyArgKind), parts);
-            }
-        }
-        if range(node, (1, 1)).is_none() && !MATCHING.contains(&name) && !VOLATILE.contains(&name) {
-            each_child(node, &mut |child| collect(child, parts));
-        } else if !parts.contains(node) {
-            parts.push(node.clone());
-        }
-    }
-    let mut parts = Vec::new();
-    ranges(formula, (1, 1))?;
-    collect(&mut formula.clone(), &mut parts);
-    Some(parts)
 }
 
 /// Returns the cells that the formula in a cell reads. `None` if they are not known.
@@ -155,15 +128,17 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
             | Node::OpProductKind { left, right, .. }
             | Node::OpPowerKind { left, right }
             | Node::CompareKind { left, right, .. } => open.extend([&**left, &**right]),
-            Node::UnaryKind { right, .. } => open.push(right),
+            Node::UnaryKind { right: child, .. }
+            | Node::ImplicitIntersection { child, .. }
+            | Node::LambdaDefKind { body: child, .. } => open.push(child),
             Node::FunctionKind { args, .. } => {
-                let name = format!(" {} ", name_of(node));
-                if MATCHING.contains(&name) {
-                    found.extend(matched(name.trim(), args, at)?);
-                } else if VOLATILE.contains(&name) {
+                let name = name_of(node);
+                if has(&name, Trait::Criteria) {
+                    found.extend(matched(&name, args, at)?);
+                } else if has(&name, Trait::Volatile) {
                     let (sheet, row, col) = CLOCK;
                     found.push(CellRange { sheet, first: (row, col), last: (row, col) });
-                } else if OPAQUE.contains(&name) {
+                } else if has(&name, Trait::Opaque) {
                     return None;
                 }
                 open.extend(args);
@@ -174,10 +149,9 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
     Some(found)
 }
 
-/// Returns the ranges of a function of [`MATCHING`], each as large as the largest. `None` if one is computed.
+/// Returns the ranges of a function with criteria, each as large as the largest. `None` if one is computed.
 fn matched(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
-    let has_values_first = name.ends_with('S') && name != "COUNTIFS";
-    let is_range = |(place, _): &(usize, &Node)| *place == 0 || (place % 2 == 1) == has_values_first;
+    let is_range = |(place, _): &(usize, &Node)| !is_criterion(name, *place);
     let ranges = args.iter().enumerate().filter(is_range).map(|(_, arg)| range(arg, at));
     let mut ranges: Vec<CellRange> = ranges.collect::<Option<_>>()?;
     let rows = ranges.iter().map(|range| range.last.0 - range.first.0).max()?;

@@ -115,9 +115,9 @@ fn an_edit_in_a_chain_computes_only_the_formulas_after_it_and_volatile_ones() {
     }
     let mut evaluator = Evaluator::default();
     let load = Some(Arc::new(WorkbookInput::of(document.workbook())));
-    evaluator.compute(Batch { load, edits: Vec::new() }).unwrap();
+    evaluator.compute(Batch { load, edits: Vec::new(), alone: None }).unwrap();
     let edits = vec![(0, CellInput { row: 48, col: 0, input: Input::Formula("=A48*2".into()) })];
-    let outcome = evaluator.compute(Batch { load: None, edits }).unwrap();
+    let outcome = evaluator.compute(Batch { load: None, edits, alone: None }).unwrap();
     let values: Vec<_> = outcome.values.into_iter().map(|one| (one.row, one.value)).collect();
     assert_eq!(values, [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, Value::Number(number))));
 }

@@ -18,6 +18,8 @@ pub struct Batch {
     pub load: Option<Arc<WorkbookInput>>,
     /// Cells that changed after that, each with the position of its sheet.
     pub edits: Vec<(usize, CellInput)>,
+    /// The sheet, row and column of a formula that is only tried, see [`IronCalc::evaluate_alone`].
+    pub alone: Option<(usize, usize, usize)>,
 }
 
 /// Result of one calculation.
@@ -73,6 +75,11 @@ impl Evaluator {
                 formulas.remove(&(cell.row, cell.col));
             }
             engine.set(*sheet, cell)?;
+        }
+        if let Some((sheet, row, col)) = batch.alone {
+            engine.evaluate_alone(sheet, row, col);
+            values(engine, std::iter::once((sheet, row, col)), &mut self.bytes)?;
+            return Ok(Outcome::default());
         }
         if !is_new
             && let Some(dependents) = engine.evaluate_dependents(&batch.edits)

@@ -5,8 +5,7 @@
 //! Without formulas, nothing is kept here, and edits are not even handed over.
 //!
 //! The engine may end at any time, because a formula can ask for too much (see [`process`](super::process)).
-//! Then every formula shows [`LIMIT_ERROR`]. The next change starts a new engine, which gets the whole
-//! workbook.
+//! That formula is then searched, and shows [`LIMIT_ERROR`]. If no single formula is the cause, all do.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -15,12 +14,16 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 use rustidocs_sheet::{Cell, Change, SheetId, Workbook};
+use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
+use shared::rt::time::Instant;
 
 use super::STACK_BYTES;
 use super::evaluator::{Batch, Computed, Evaluator, Outcome};
 use super::input::{CellInput, Input, WorkbookInput};
+use super::limits::{self, OverLimit, Place};
 use super::pool::PoolClient;
 use super::process::{Canceller, Program};
+use super::rule_formulas::{self, RuleFormulas};
 use super::value::{LIMIT_ERROR, Value, Values};
 
 /// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
@@ -35,6 +38,8 @@ pub struct EvaluatorClient {
     shared: Arc<Shared>,
     /// Number of workbooks and edits that the evaluator got so far.
     handed: u64,
+    /// The formulas of conditional formats in the last workbook.
+    rules: RuleFormulas,
 }
 
 struct Shared {
@@ -101,10 +106,11 @@ impl EvaluatorClient {
                 workbook: Arc::default(),
                 formulas: 0,
                 has_new_formulas: false,
+                over_limit: OverLimit::default(),
             }),
         });
         shared.wake(&mut shared.inbox.lock())?;
-        Ok(EvaluatorClient { shared, handed: 0 })
+        Ok(EvaluatorClient { shared, handed: 0, rules: Vec::new() })
     }
 
     /// Makes the evaluator look at its inbox. If there is no thread for it, the next change tries again.
@@ -117,6 +123,7 @@ impl EvaluatorClient {
 
     /// Gives the evaluator a whole workbook.
     pub fn load(&mut self, workbook: &Workbook) {
+        self.rules = rule_formulas::of(workbook);
         let workbook = workbook.clone();
         self.handed += 1;
         let mut inbox = self.shared.inbox.lock();
@@ -132,7 +139,7 @@ impl EvaluatorClient {
     pub fn follow(&mut self, workbook: &Workbook, changes: &[Change]) {
         let cells = |change: &Change| if let Change::Cells(_, keys) = change { keys.len() } else { 0 };
         let is_long = changes.iter().map(cells).sum::<usize>() > EDITED_CELLS_MAX;
-        if is_long || changes.iter().any(Change::moves_cells) {
+        if is_long || changes.iter().any(Change::moves_cells) || rule_formulas::of(workbook) != self.rules {
             return self.load(workbook);
         }
         let mut edits = Vec::new();
@@ -215,6 +222,7 @@ struct Worker {
     formulas: usize,
     /// True if the engine got formulas after its workbook.
     has_new_formulas: bool,
+    over_limit: OverLimit,
 }
 
 /// The engine has ended, or cannot be started.
@@ -287,12 +295,14 @@ impl Worker {
         load: Option<Workbook>,
         edits: BTreeMap<(SheetId, usize, usize), Input>,
     ) -> Option<Values> {
-        let is_new = load.is_some();
+        let mut is_new = load.is_some();
         if let Some(workbook) = load {
             if edits.is_empty() && !has_formulas(&workbook) && self.forget(shared) {
                 return Some(Values::default());
             }
-            self.workbook = Arc::new(WorkbookInput::of(&workbook));
+            let mut input = WorkbookInput::of(&workbook);
+            input.sheets.extend(rule_formulas::sheets(&workbook));
+            self.workbook = Arc::new(input);
             self.formulas = self.workbook.formulas().count();
         }
         let workbook = Arc::make_mut(&mut self.workbook);
@@ -310,14 +320,18 @@ impl Worker {
                 self.formulas -= 1;
                 removed.extend(sheet.key_at(row, col).map(|key| (id, key)));
             }
+            is_new = is_new || self.over_limit.depends_on((place, row, col));
             changed.push((place, CellInput { row, col, input }));
+        }
+        if is_new {
+            self.over_limit = OverLimit::default();
         }
         if self.formulas == 0 {
             self.engine.forget();
             self.forget(shared);
             return Some(Values::default());
         }
-        match self.ask_like_others(shared, (!is_new).then_some(changed)) {
+        match self.ask_within_limits(shared, (!is_new).then_some(changed)) {
             Ok(Outcome { values, is_partial: false }) => Some(self.by_cell(Values::default(), values)),
             Ok(Outcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
             Ok(Outcome { values, .. }) => {
@@ -336,6 +350,36 @@ impl Worker {
         }
     }
 
+    /// Asks for values, without the formulas that end the engine.
+    fn ask_within_limits(
+        &mut self,
+        shared: &Shared,
+        edits: Option<Vec<(usize, CellInput)>>,
+    ) -> Result<Outcome, Ended> {
+        let mut outcome = self.ask_like_others(shared, edits);
+        for _ in 0..FORMULAS_OVER_LIMIT_MAX {
+            if outcome.is_ok() {
+                break;
+            }
+            let found = self.find_over_limit(shared).ok_or(Ended)?;
+            self.over_limit.add(&self.workbook, found);
+            outcome = self.ask(shared, None, None);
+        }
+        outcome
+    }
+
+    /// Returns the first formula that ends the engine. `None` if there is none, or the others take too long.
+    fn find_over_limit(&mut self, shared: &Shared) -> Option<Place> {
+        let began = Instant::now();
+        let order = limits::in_order(&self.workbook, self.workbook.formulas());
+        let goes_on =
+            |_: &_| began.elapsed().as_secs() < 2 * CALCULATION_SECONDS_MAX && !shared.inbox.lock().ends;
+        let mut tries = order.into_iter().enumerate().take_while(goes_on);
+        tries
+            .find(|(number, at)| self.ask(shared, (*number > 0).then(Vec::new), Some(*at)).is_err())
+            .map(|(_, at)| at)
+    }
+
     /// Of two arrays that need the same cell, the engine shows the one that it got first. All people must see
     /// the same, so it then gets the workbook anew.
     fn ask_like_others(
@@ -343,24 +387,29 @@ impl Worker {
         shared: &Shared,
         edits: Option<Vec<(usize, CellInput)>>,
     ) -> Result<Outcome, Ended> {
-        let outcome = self.ask(shared, edits)?;
+        let outcome = self.ask(shared, edits, None)?;
         let is_blocked = |one: &Computed| matches!(&one.value, Value::Error(error) if error == "#SPILL!");
         if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
-            return self.ask(shared, None);
+            return self.ask(shared, None, None);
         }
         Ok(outcome)
     }
 
     /// Asks the engine for values. It gets only the edits if there are some, and if it has the workbook.
-    fn ask(&mut self, shared: &Shared, edits: Option<Vec<(usize, CellInput)>>) -> Result<Outcome, Ended> {
+    fn ask(
+        &mut self,
+        shared: &Shared,
+        edits: Option<Vec<(usize, CellInput)>>,
+        alone: Option<Place>,
+    ) -> Result<Outcome, Ended> {
         let batch = |has_workbook: bool| match edits.filter(|_| has_workbook) {
             Some(edits) => {
                 self.has_new_formulas |= edits.iter().any(|(_, cell)| cell.input.is_formula());
-                Batch { load: None, edits }
+                Batch { load: None, edits, alone }
             }
             None => {
                 self.has_new_formulas = false;
-                Batch { load: Some(self.workbook.clone()), edits: Vec::new() }
+                Batch { load: Some(self.over_limit.left_out(&self.workbook)), edits: Vec::new(), alone }
             }
         };
         match &mut self.engine {
@@ -389,5 +438,5 @@ impl Worker {
 
 fn has_formulas(workbook: &Workbook) -> bool {
     let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
-    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_)))
+    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_))) || !rule_formulas::of(workbook).is_empty()
 }

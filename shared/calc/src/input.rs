@@ -13,6 +13,12 @@ use super::subtotals::Skipped;
 /// sheet's name, and its name in the engine. Beside these stand the names for formulas, and their formulas.
 pub(super) const ABOUT_SHEETS: &str = "RustiDocs_sheets";
 
+/// Name of the engine's sheet for [`crate::formatter`].
+pub(super) const ANSWERS: &str = "RustiDocs_answers";
+
+/// Name of the engine's sheet for [`crate::stepwise`].
+pub(super) const PROBE: &str = "RustiDocs_probe";
+
 /// Content of a cell for an engine.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {
@@ -28,6 +34,8 @@ pub enum Input {
     Formula(Arc<str>),
     /// A formula that is nested too deep or too long for the engine.
     Refused,
+    /// A formula that takes too much time or memory, and is left out.
+    OverLimit,
 }
 
 /// One cell.
@@ -48,6 +56,8 @@ pub struct WorkbookInput {
     pub sheets: Vec<SheetInput>,
     /// Names for formulas. Each stands for a formula that starts with `=`.
     pub names: Vec<(String, String)>,
+    /// True if formulas in a circle are computed until they settle.
+    pub iterates: bool,
 }
 
 /// One sheet.
@@ -55,7 +65,7 @@ pub struct WorkbookInput {
 pub struct SheetInput {
     /// Its id in the document.
     pub id: SheetId,
-    /// Name of the sheet, for `INDIRECT`.
+    /// Name of the sheet, for `INDIRECT`. It is empty if the sheet has the formulas of a conditional format.
     pub name: Arc<str>,
     /// Cells with content, by row and column, both from 0.
     pub cells: BTreeMap<(u32, u32), Input>,
@@ -71,12 +81,15 @@ impl WorkbookInput {
     /// Makes the input from the current workbook.
     pub fn of(workbook: &Workbook) -> WorkbookInput {
         let names = workbook.stored_names().map(|(name, stored)| {
-            let shown = show(stored, workbook, None);
+            let table = format!("={name}[]");
+            let shown =
+                show(if workbook.table(name).is_some() { &table } else { stored }, workbook, None, None);
             (name.to_owned(), if shown.starts_with('=') { shown } else { format!("={shown}") })
         });
         WorkbookInput {
             sheets: workbook.sheets().iter().map(|sheet| SheetInput::of(workbook, sheet)).collect(),
             names: names.filter(|(_, formula)| fits(formula)).collect(),
+            iterates: workbook.iterates(),
         }
     }
 
@@ -98,7 +111,7 @@ impl SheetInput {
     fn of(workbook: &Workbook, sheet: &Sheet) -> SheetInput {
         let cells = sheet.cells().filter_map(|(key, cell)| {
             let (row, col) = sheet.position(key)?;
-            Some(((row as u32, col as u32), Input::of(workbook, sheet, cell)))
+            Some(((row as u32, col as u32), Input::of(workbook, sheet, row, cell)))
         });
         SheetInput {
             id: sheet.id().clone(),
@@ -115,7 +128,7 @@ impl CellInput {
     /// Makes the input from one cell, or `None` if the cell is not shown.
     pub fn of(workbook: &Workbook, sheet: &Sheet, key: CellKey) -> Option<CellInput> {
         let (row, col) = sheet.position(key)?;
-        let input = sheet.cell(key).map_or(Input::Nothing, |cell| Input::of(workbook, sheet, cell));
+        let input = sheet.cell(key).map_or(Input::Nothing, |cell| Input::of(workbook, sheet, row, cell));
         Some(CellInput { row, col, input })
     }
 }
@@ -123,19 +136,21 @@ impl CellInput {
 impl Input {
     /// Returns true if the engine has a value for it.
     pub fn is_formula(&self) -> bool {
-        matches!(self, Input::Formula(_) | Input::Refused)
+        matches!(self, Input::Formula(_) | Input::Refused | Input::OverLimit)
     }
 
-    fn of(workbook: &Workbook, sheet: &Sheet, cell: &Cell) -> Input {
+    fn of(workbook: &Workbook, sheet: &Sheet, row: usize, cell: &Cell) -> Input {
         match cell {
             Cell::Number(number) => Input::Number(*number),
             Cell::Text(text) => Input::Text(text.clone()),
             Cell::Bool(value) => Input::Bool(*value),
-            Cell::Formula(stored) => {
-                let shown = show(stored, workbook, Some(sheet.id()));
-                if fits(&shown) { Input::Formula(shown.into()) } else { Input::Refused }
-            }
+            Cell::Formula(stored) => Input::formula(show(stored, workbook, Some(sheet.id()), Some(row))),
         }
+    }
+
+    /// Makes the input from a formula in the engine's form.
+    pub(super) fn formula(shown: String) -> Input {
+        if fits(&shown) { Input::Formula(shown.into()) } else { Input::Refused }
     }
 }
 
@@ -150,12 +165,15 @@ pub(super) fn place_of(engine_name: &str) -> Option<usize> {
     engine_name.strip_prefix("RustiDocs_")?.parse().ok()
 }
 
-fn show(stored: &str, workbook: &Workbook, sheet: Option<&str>) -> String {
-    formula::show_with(stored, workbook, sheet, |out, into| {
+/// Returns a stored formula in the engine's form: with its names of sheets, and with addresses for tables.
+pub(super) fn show(stored: &str, workbook: &Workbook, sheet: Option<&str>, row: Option<usize>) -> String {
+    let push_name = |out: &mut String, into: &Sheet| {
         let place = workbook.sheets().iter().position(|sheet| sheet.id() == into.id()).unwrap_or_default();
         out.push_str(&engine_name(place));
         out.push('!');
-    })
+    };
+    let shown = formula::show_with(stored, workbook, sheet, push_name);
+    formula::structured::with_addresses(shown, workbook, row, push_name)
 }
 
 /// Returns true if the engine may get the formula. No spreadsheet accepts more than 8192 characters.

@@ -1,21 +1,25 @@
 //! The engine, based on ironcalc_base.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use ironcalc_base::Model;
 use ironcalc_base::cell::CellValue;
 use ironcalc_base::expressions::parser::Node;
+use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
-use ironcalc_base::types::{Cell, FormulaValue, SpillValue};
+use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
+use rustidocs_sheet::formula::functions::{Trait, calls};
 use rustidocs_sheet::formula::scan::{Piece, scan};
 
-use super::dependency_graph::{DependencyGraph, reading_parts};
-use super::input::{ABOUT_SHEETS, CellInput, Input, WorkbookInput, engine_name};
-use super::partial_recalculation::{PartialRecalculation, cell};
+use super::dependency_graph::{Address, DependencyGraph};
+use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, Input, PROBE, WorkbookInput, engine_name};
+use super::partial_recalculation::{PartialRecalculation, cell, is_blocked};
 use super::rewrite::{Rewriter, has_groups, leaving};
+use super::stepwise::{self, Stepwise};
 use super::subtotals::{Skipped, without_skipped};
-use super::value::Value;
-use super::{Engine, EngineFailed};
+use super::value::{LIMIT_ERROR, Value};
+use super::{Engine, EngineFailed, formatter};
 
 /// Maximum number of calculations if results need more rows, or sums have a rest that should be 0.
 const EVALUATIONS_MAX: usize = 4;
@@ -33,14 +37,24 @@ pub struct IronCalc {
     reads: DependencyGraph,
     /// For each sheet, the rows that `SUBTOTAL` leaves out.
     skipped: Vec<Skipped>,
+    /// True if formulas in a circle are computed until they settle.
+    iterates: bool,
+    /// True if there is an [`Input::OverLimit`]. The engine has no such error, so `#NULL!` stands for it.
+    has_limits: bool,
+    /// True if any edit may change all results: an array is blocked, or a cell of an array was edited.
+    is_tangled: bool,
+    /// The state of [`IronCalc::evaluate_alone`].
+    steps: Option<Stepwise>,
 }
 
 /// The shape and the references of a formula that many cells may share.
 struct SharedFormula {
     /// True if it may have several values.
     spills: bool,
-    /// Its [`reading_parts`].
-    reading_parts: Option<Vec<Node>>,
+    /// True if it has random numbers.
+    is_random: bool,
+    /// Its form before it was rewritten, with the formulas of its names.
+    typed: Arc<Node>,
 }
 
 impl IronCalc {
@@ -52,13 +66,17 @@ impl IronCalc {
     pub fn new() -> Result<IronCalc, EngineFailed> {
         let mut model = Model::new_empty("workbook", "en", "UTC", "en").map_err(EngineFailed)?;
         model.set_max_evaluation_stack(super::STACK_BYTES / 4);
-        let rewriter = Rewriter::new(model.workbook.get_worksheet_names());
+        let rewriter = Rewriter::new(model.workbook.get_worksheet_names(), &WorkbookInput::default());
         Ok(IronCalc {
             model,
             rewriter,
             formulas: Vec::new(),
             reads: DependencyGraph::default(),
             skipped: Vec::new(),
+            iterates: false,
+            has_limits: false,
+            is_tangled: false,
+            steps: None,
         })
     }
 
@@ -68,17 +86,29 @@ impl IronCalc {
         &mut self,
         edits: &[(usize, CellInput)],
     ) -> Option<Vec<(usize, usize, usize)>> {
-        if self.rewriter.reads_used_rows() {
+        if self.is_tangled || self.iterates {
             return None;
         }
         let edited = edits.iter().map(|(sheet, cell)| address(*sheet, cell.row, cell.col));
         let mut formulas = self.reads.dependents(edited.collect())?;
         formulas.retain(|at| cell(&self.model, *at).is_some_and(|cell| cell.get_formula().is_some()));
-        let partial_recalculation = PartialRecalculation::enter(&mut self.model, &formulas)?;
+        let typed =
+            |sheet: u32, index: i32| Some(&*self.formulas.get(sheet as usize)?.get(index as usize)?.typed);
+        let partial_recalculation = PartialRecalculation::enter(&mut self.model, &formulas, typed)?;
         self.evaluate();
         let places =
             formulas.iter().map(|(sheet, row, col)| (*sheet as usize, *row as usize - 1, *col as usize - 1));
         partial_recalculation.leave(&mut self.model, &formulas).then(|| places.collect())
+    }
+
+    /// Computes one formula, to see if it passes a limit. Those that were computed so before keep their
+    /// values. Afterwards, the engine must get a workbook again.
+    pub fn evaluate_alone(&mut self, sheet: usize, row: usize, col: usize) {
+        if self.steps.is_none() {
+            self.count_used_rows();
+        }
+        let steps = self.steps.get_or_insert_with(|| Stepwise::enter(&mut self.model));
+        steps.compute(&mut self.model, address(sheet, row, col));
     }
 
     /// Returns false if the formula in a cell has a function, a name or a form that cannot be computed.
@@ -96,6 +126,10 @@ impl IronCalc {
             Input::Text(text) => model.update_cell_with_text(sheet, row, col, text),
             Input::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
             Input::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
+            Input::OverLimit => {
+                self.has_limits = true;
+                model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
+            }
             Input::Formula(formula) => {
                 let put = self.put_formula(sheet, row, col, formula);
                 return put
@@ -115,7 +149,7 @@ impl IronCalc {
     fn count_used_rows(&mut self) -> bool {
         let sheets = self.model.workbook.worksheets.len() - 1;
         let mut more = false;
-        for place in 0..sheets {
+        for place in 0..self.skipped.len() {
             let rows = f64::from(self.model.workbook.worksheets[place].dimension().max_row);
             let (sheet, row, col) = address(sheets, place, 0);
             let before = self.model.get_cell_value_by_index(sheet, row, col);
@@ -124,6 +158,22 @@ impl IronCalc {
             }
         }
         more
+    }
+
+    /// Tells the engine the hidden rows, if a formula needs them. It searches all of them for each cell.
+    fn hide_rows(&mut self) {
+        let sheets = self.model.workbook.worksheets.iter_mut().zip(&self.skipped);
+        for (sheet, skipped) in sheets.filter(|_| self.rewriter.reads_hidden_rows) {
+            let hidden = |row: u32| Row {
+                r: row as i32 + 1,
+                height: 0.0,
+                custom_format: false,
+                custom_height: false,
+                s: 0,
+                hidden: true,
+            };
+            sheet.rows = skipped.hidden.iter().cloned().flatten().map(hidden).collect();
+        }
     }
 
     /// Rewrites sums with a rest of numbers that cancel out. Returns true if there were any.
@@ -153,6 +203,7 @@ impl IronCalc {
         });
         let formula = kept.flatten().unwrap_or(formula.into_owned());
         self.model.set_user_input(sheet, row, col, format!("=({formula})"))?;
+        let is_random = || calls(&formula, Trait::Random);
         let cell = self.model.workbook.worksheet(sheet)?.cell(row, col).map(Cow::into_owned);
         let Some((cell, index)) =
             cell.and_then(|cell| cell.get_formula().map(|index| (cell, index as usize)))
@@ -166,16 +217,18 @@ impl IronCalc {
         }
         let known = &mut self.formulas[place];
         while let Some((formula, _)) = formulas.get_mut(known.len()) {
-            let spills = self.rewriter.rewrite(formula);
-            known.push(SharedFormula { spills, reading_parts: reading_parts(formula) });
+            let typed = self.rewriter.with_names_resolved(formula);
+            *formula = typed.clone();
+            known.push(SharedFormula {
+                spills: self.rewriter.rewrite(formula),
+                is_random: is_random(),
+                typed,
+            });
         }
         let (is_single, known) = (matches!(cell, Cell::CellFormula { .. }), known.get(index));
         match known {
-            Some(SharedFormula { spills: false, reading_parts: Some(parts) }) if is_single => {
-                self.reads.add(parts, (sheet, row, col));
-            }
-            // Any cell around it may keep an array from being shown.
-            _ => self.reads.add_all(),
+            Some(known) => self.reads.add(&known.typed, (sheet, row, col)),
+            None => self.reads.add_all(),
         }
         if known.is_some_and(|known| known.spills) && is_single {
             let style = cell.get_style();
@@ -198,9 +251,13 @@ impl Engine for IronCalc {
         for place in 1..workbook.sheets.len() {
             self.model.add_sheet(&engine_name(place)).map_err(EngineFailed)?;
         }
-        self.model.add_sheet(ABOUT_SHEETS).map_err(EngineFailed)?;
+        for own in [ANSWERS, PROBE, ABOUT_SHEETS] {
+            self.model.add_sheet(own).map_err(EngineFailed)?;
+        }
+        let about = self.model.workbook.worksheets.len() - 1;
+        self.iterates = workbook.iterates;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
-            let (about, row, col) = address(workbook.sheets.len().max(1), place, 1);
+            let (about, row, col) = address(about, place, 1);
             // `INDIRECT` removes the quotes of a name as well.
             let name = sheet.name.replace('\'', "");
             self.model.update_cell_with_text(about, row, col, &name).map_err(EngineFailed)?;
@@ -208,12 +265,12 @@ impl Engine for IronCalc {
                 .update_cell_with_text(about, row, col + 1, &engine_name(place))
                 .map_err(EngineFailed)?;
         }
-        self.rewriter = Rewriter::new(self.model.workbook.get_worksheet_names());
+        self.rewriter = Rewriter::new(self.model.workbook.get_worksheet_names(), workbook);
         let first_cell = CellReferenceRC { sheet: engine_name(0), row: 1, column: 1 };
         let mut functions = Vec::new();
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
             let formula = with_computed_ends(formula.trim_start_matches('='));
-            let (about, row, col) = address(workbook.sheets.len().max(1), place, 3);
+            let (about, row, col) = address(about, place, 3);
             self.model.update_cell_with_text(about, row, col, name).map_err(EngineFailed)?;
             self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineFailed)?;
             if self.rewriter.define(name, &formula, &first_cell) {
@@ -228,6 +285,9 @@ impl Engine for IronCalc {
                 &self.rewriter.rewrite_function(&formula, &first_cell),
             );
         }
+        // `Stepwise` needs a formula that is in no cell.
+        self.model.set_user_input(about as u32 - 1, 1, 1, "=1+1".to_owned()).map_err(EngineFailed)?;
+        self.put(about - 1, 0, 0, &Input::Nothing)?;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             for ((row, col), input) in &sheet.cells {
                 self.put(place, *row as usize, *col as usize, input)?;
@@ -238,7 +298,9 @@ impl Engine for IronCalc {
 
     fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineFailed> {
         // A constant would leave the other cells of the array behind, and the engine refuses to change those.
+        self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));
         if self.extent(sheet, cell.row, cell.col) != (1, 1) {
+            self.is_tangled = true;
             self.put(sheet, cell.row, cell.col, &Input::Nothing)?;
         }
         self.put(sheet, cell.row, cell.col, &cell.input)
@@ -248,22 +310,42 @@ impl Engine for IronCalc {
         if self.rewriter.reads_used_rows() {
             self.count_used_rows();
         }
+        self.hide_rows();
+        let answers = self.model.workbook.worksheets.len().saturating_sub(3) as u32;
         for _ in 0..EVALUATIONS_MAX {
-            self.model.evaluate();
+            let is_random = |model: &Model<'_>, at: Address| {
+                let index = cell(model, at).and_then(|cell| cell.get_formula());
+                let known = index.and_then(|index| self.formulas.get(at.0 as usize)?.get(index as usize));
+                known.is_some_and(|known| known.is_random)
+            };
+            let evaluate = |model: &mut Model<'_>| formatter::evaluate(model, answers, is_random);
+            evaluate(&mut self.model);
+            if self.iterates {
+                stepwise::iterate(&mut self.model, evaluate);
+            }
             // Results may fill cells below the last used row, so there may be more used rows now.
             let more_rows = self.rewriter.reads_used_rows() && self.count_used_rows();
             if !self.cut_sums() && !more_rows {
                 break;
             }
         }
+        let mut cells = self.model.workbook.worksheets.iter().flat_map(|sheet| sheet.sheet_data.cells());
+        self.is_tangled = cells.any(|(.., cell)| is_blocked(&cell));
     }
 
     fn value(&self, sheet: usize, row: usize, col: usize) -> Value {
+        let error = |error: Error| {
+            Value::Error(if self.has_limits && error == Error::NULL {
+                LIMIT_ERROR.to_owned()
+            } else {
+                error.to_string()
+            })
+        };
         match self.cell(sheet, row, col) {
             None | Some(Cell::EmptyCell { .. }) => Value::Nothing,
             Some(Cell::BooleanCell { v, .. }) => Value::Bool(v),
             Some(Cell::NumberCell { v, .. }) => Value::Number(v),
-            Some(Cell::ErrorCell { ei, .. }) => Value::Error(ei.to_string()),
+            Some(Cell::ErrorCell { ei, .. }) => error(ei),
             Some(Cell::SharedString { si, .. }) => {
                 let text = usize::try_from(si).ok().and_then(|at| self.model.workbook.shared_strings.get(at));
                 text.map_or(Value::Nothing, |text| Value::Text(text.clone()))
@@ -274,13 +356,13 @@ impl Engine for IronCalc {
                 // Adding 0 replaces -0.
                 FormulaValue::Number(number) => Value::Number(number + 0.0),
                 FormulaValue::Text(text) => Value::Text(text),
-                FormulaValue::Error { ei, .. } => Value::Error(ei.to_string()),
+                FormulaValue::Error { ei, .. } => error(ei),
             },
             Some(Cell::SpillCell { v, .. }) => match v {
                 SpillValue::Boolean(value) => Value::Bool(value),
                 SpillValue::Number(number) => Value::Number(number),
                 SpillValue::Text(text) => Value::Text(text),
-                SpillValue::Error(error) => Value::Error(error.to_string()),
+                SpillValue::Error(ei) => error(ei),
             },
         }
     }

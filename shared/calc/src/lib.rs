@@ -24,6 +24,8 @@
 //! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
 //!   depend on an edit.
 //! - `rewrite`: replaces formulas that ironcalc computes wrongly by equal ones that it computes correctly.
+//! - `stepwise`: computes one formula at a time, and iterates circles. `formatter`: `TEXT`.
+//! - `rule_formulas`: conditional formats by formula. `limits`: finds the formula that passes a limit.
 //! - [`input`]: input of an engine: cells by position, formulas with addresses. [`subtotals`]: the rows that
 //!   `SUBTOTAL` leaves out.
 //! - [`value`]: values of cells.
@@ -37,12 +39,16 @@
 mod dependency_graph;
 pub mod evaluator;
 pub mod evaluator_client;
+mod formatter;
 pub mod input;
 pub mod ironcalc;
+mod limits;
 mod partial_recalculation;
 mod pool;
 pub mod process;
 mod rewrite;
+mod rule_formulas;
+mod stepwise;
 pub mod subtotals;
 pub mod value;
 pub mod view;
@@ -51,7 +57,6 @@ pub mod wire;
 pub use evaluator_client::EvaluatorClient;
 pub use input::{CellInput, Input, WorkbookInput};
 pub use process::{Program, serve_if_asked};
-pub use rewrite::functions::{repeats_for_each, takes_array};
 pub use value::{Value, Values};
 pub use view::rendered::RenderedCell;
 

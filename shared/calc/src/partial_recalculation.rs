@@ -7,8 +7,9 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ironcalc_base::Model;
+use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
-use ironcalc_base::types::{Cell, FormulaValue, SheetData};
+use ironcalc_base::types::{Cell, FormulaValue, SheetData, SpillValue};
 
 use super::dependency_graph::{Address, CellRange, ranges};
 
@@ -23,36 +24,33 @@ pub(super) struct PartialRecalculation {
 }
 
 impl PartialRecalculation {
-    /// Replaces the cells of a model by an excerpt for these formulas. Returns `None`, and changes nothing,
-    /// if everything must be computed.
-    pub(super) fn enter(model: &mut Model<'_>, formulas: &BTreeSet<Address>) -> Option<PartialRecalculation> {
+    /// Replaces the cells of a model by an excerpt for these formulas. `typed` returns a shared formula of a
+    /// sheet as it was before it was rewritten. Returns `None`, and changes nothing, if everything must be
+    /// computed.
+    pub(super) fn enter<'f>(
+        model: &mut Model<'_>,
+        formulas: &BTreeSet<Address>,
+        typed: impl Fn(u32, i32) -> Option<&'f Node>,
+    ) -> Option<PartialRecalculation> {
         let mut read: BTreeSet<CellRange> = BTreeSet::new();
         for at @ (sheet, row, col) in formulas {
-            let index = cell(model, *at).filter(|cell| !is_circular(cell))?.get_formula()?;
-            let (formula, _) = model.parsed_formulas.get(*sheet as usize)?.get(index as usize)?;
-            read.extend(ranges(formula, (*row, *col))?);
+            let index = cell(model, *at).filter(|cell| is_alone(cell))?.get_formula()?;
+            read.extend(ranges(typed(*sheet, index)?, (*row, *col))?);
         }
+        let used = |sheet: u32| model.workbook.worksheet(sheet).map_or(0, |sheet| sheet.dimension().max_row);
+        let cut = |range: CellRange| if range.len() > CELLS_MAX { range.above(used) } else { range };
+        let read: Vec<CellRange> = read.into_iter().map(cut).collect();
         if read.iter().map(CellRange::len).fold(0, usize::saturating_add) > CELLS_MAX {
             return None;
         }
         let mut sheets = vec![SheetData::new(); model.workbook.worksheets.len()];
         let (texts, mut results) = (model.workbook.shared_strings.len(), Vec::new());
         for at in read.into_iter().flat_map(CellRange::cells).chain(formulas.iter().copied()) {
-            let Some(cell) = cell(model, at) else { continue };
-            let cell = match cell.into_owned() {
-                Cell::CellFormula { v, s, .. } if !formulas.contains(&at) => match v {
-                    FormulaValue::Unevaluated | FormulaValue::Error { ei: Error::CIRC, .. } => return None,
-                    FormulaValue::Boolean(v) => Cell::BooleanCell { v, s },
-                    FormulaValue::Number(v) => Cell::NumberCell { v, s },
-                    FormulaValue::Error { ei, .. } => Cell::ErrorCell { ei, s },
-                    FormulaValue::Text(text) => {
-                        let si = i32::try_from(texts + results.len()).ok()?;
-                        results.push(text);
-                        Cell::SharedString { si, s }
-                    }
-                },
-                cell => cell,
-            };
+            let Some(cell) = cell(model, at).map(Cow::into_owned) else { continue };
+            if is_circular(&cell) {
+                return None;
+            }
+            let cell = if formulas.contains(&at) { cell } else { constant(cell, texts, &mut results) };
             sheets.get_mut(at.0 as usize)?.set_cell(at.1, at.2, cell);
         }
         model.workbook.shared_strings.extend(results);
@@ -60,13 +58,12 @@ impl PartialRecalculation {
         Some(PartialRecalculation { whole: sheets, texts })
     }
 
-    /// Gives the model all its cells back, with the new values. Returns false if formulas refer to each other
-    /// in a circle. Their values depend on where the engine starts, so everything must be computed.
+    /// Gives the model all its cells back, with the new values. Returns false if everything must be computed
+    /// after all.
     pub(super) fn leave(mut self, model: &mut Model<'_>, formulas: &BTreeSet<Address>) -> bool {
-        let mut is_done = true;
-        for at @ (sheet, row, col) in formulas {
+        let is_done = formulas.iter().all(|at| cell(model, *at).is_none_or(|cell| is_alone(&cell)));
+        for at @ (sheet, row, col) in formulas.iter().filter(|_| is_done) {
             if let (Some(cell), Some(whole)) = (cell(model, *at), self.whole.get_mut(*sheet as usize)) {
-                is_done &= !is_circular(&cell);
                 whole.set_cell(*row, *col, cell.into_owned());
             }
         }
@@ -81,12 +78,50 @@ pub(super) fn cell<'m>(model: &'m Model<'_>, (sheet, row, col): Address) -> Opti
     model.workbook.worksheets.get(sheet as usize)?.cell(row, col)
 }
 
-fn is_circular(cell: &Cell) -> bool {
-    matches!(cell, Cell::CellFormula { v: FormulaValue::Error { ei: Error::CIRC, .. }, .. })
+/// Returns false for a formula whose result depends on more than the cells that it reads: it is in a circle,
+/// or it needs the cells around it.
+fn is_alone(cell: &Cell) -> bool {
+    !is_circular(cell) && !is_blocked(cell) && !matches!(cell, Cell::ArrayFormula { r, .. } if *r != (1, 1))
+}
+
+/// Returns true if other cells are in the way of a formula's result.
+pub(super) fn is_blocked(cell: &Cell) -> bool {
+    matches!(cell, Cell::ArrayFormula { v: FormulaValue::Error { ei: Error::SPILL, .. }, .. })
+}
+
+/// Returns true if a cell has a formula that is in a circle, or reads one.
+pub(super) fn is_circular(cell: &Cell) -> bool {
+    let (Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. }) = cell else { return false };
+    matches!(v, FormulaValue::Error { ei: Error::CIRC, .. })
 }
 
 fn swap(model: &mut Model<'_>, sheets: &mut [SheetData]) {
     for (sheet, cells) in model.workbook.worksheets.iter_mut().zip(sheets) {
         std::mem::swap(&mut sheet.sheet_data, cells);
+    }
+}
+
+/// Returns the value of a cell as a constant. A text is added to `texts`, which the model has from position
+/// `first` on.
+pub(super) fn constant(cell: Cell, first: usize, texts: &mut Vec<String>) -> Cell {
+    let value = match cell {
+        Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. } => match v {
+            FormulaValue::Unevaluated => return Cell::EmptyCell { s: 0 },
+            FormulaValue::Boolean(value) => SpillValue::Boolean(value),
+            FormulaValue::Number(number) => SpillValue::Number(number),
+            FormulaValue::Text(text) => SpillValue::Text(text),
+            FormulaValue::Error { ei, .. } => SpillValue::Error(ei),
+        },
+        Cell::SpillCell { v, .. } => v,
+        cell => return cell,
+    };
+    match value {
+        SpillValue::Boolean(v) => Cell::BooleanCell { v, s: 0 },
+        SpillValue::Number(v) => Cell::NumberCell { v, s: 0 },
+        SpillValue::Error(ei) => Cell::ErrorCell { ei, s: 0 },
+        SpillValue::Text(text) => {
+            texts.push(text);
+            Cell::SharedString { si: (first + texts.len() - 1) as i32, s: 0 }
+        }
     }
 }

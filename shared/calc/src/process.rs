@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, setrlimit};
+use rustix::time::{ClockId, clock_gettime};
 use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
 
 use super::evaluator::{Batch, Evaluator, Outcome};
@@ -28,6 +29,12 @@ pub const FLAG: &str = "--evaluator";
 
 /// Exit code after a calculation that took too long or returned too much.
 const EXIT_LIMIT: u8 = 3;
+
+/// Number of looks at the processor time while it could be used up.
+const LOOKS: u32 = 20;
+
+/// Most looks. So a calculation also ends if it gets less than a sixth of a processor.
+const WAITS_MAX: u32 = 6 * LOOKS;
 
 /// Maximum length of a message in either direction, bytes. It must fit a whole document with its formulas.
 const FRAME_BYTES_MAX: u32 = 1 << 30;
@@ -48,7 +55,7 @@ pub struct Program {
     pub path: PathBuf,
     /// Maximum address space, bytes. It includes [`STACK_BYTES`] and the program itself.
     pub memory_bytes: u64,
-    /// Maximum time for one calculation, seconds.
+    /// Maximum processor time for one calculation, seconds.
     pub seconds: u64,
 }
 
@@ -107,7 +114,7 @@ fn serve(work: Work, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
         if to_engine.send(batch).is_err() {
             return Ok(ExitCode::from(EXIT_LIMIT));
         }
-        match values.recv_timeout(at_most) {
+        match within(&values, at_most) {
             Ok(values) => write_frame(&mut std::io::stdout(), &values)?,
             Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
                 return Ok(ExitCode::from(EXIT_LIMIT));
@@ -115,6 +122,20 @@ fn serve(work: Work, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Waits for an answer until this process has used so much processor time. On a busy machine, that takes
+/// longer.
+fn within(values: &Receiver<Vec<u8>>, at_most: Duration) -> std::result::Result<Vec<u8>, RecvTimeoutError> {
+    let used = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
+    let end = used() + at_most;
+    for _ in 0..WAITS_MAX {
+        match values.recv_timeout(at_most / LOOKS) {
+            Err(RecvTimeoutError::Timeout) if used() < end => {}
+            answer => return answer,
+        }
+    }
+    Err(RecvTimeoutError::Timeout)
 }
 
 /// Runs the thread that works. It ends if the work fails or panics.

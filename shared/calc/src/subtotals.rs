@@ -2,8 +2,8 @@
 //! from 101 on, also hidden ones. `AGGREGATE` does the same if it is asked to. The engine does not know these
 //! rows. So it gets the others of each range: `SUBTOTAL(9,B2:B9)` becomes `SUBTOTAL(9,B2:B4,B7:B9)`.
 //!
-//! A person's own filter does not count, because all people see the same values. Ranges with a name, and
-//! those that functions make, keep all rows.
+//! A person's own filter does not count, because all people see the same values. For a range that `OFFSET`
+//! makes, the engine is told the hidden rows. Other computed ranges, and those with a name, keep all rows.
 
 use std::fmt::Write;
 use std::ops::Range;

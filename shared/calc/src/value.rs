@@ -7,7 +7,9 @@ use rustidocs_sheet::cell_map::CellMap;
 use rustidocs_sheet::plain::{self, Origin};
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 
-/// Error of all formulas of a workbook that needs too much memory or time, and of a value that is too long.
+use super::rule_formulas;
+
+/// Error of a formula that needs too much memory or time, and of a value that is too long.
 pub const LIMIT_ERROR: &str = "#LIMIT!";
 
 /// Value of a formula or another cell.
@@ -87,6 +89,14 @@ impl Values {
     pub fn changed_since(&self, before: &Values, sheet: &str) -> Vec<CellKey> {
         let none = CellMap::default();
         self.sheets.get(sheet).unwrap_or(&none).differences(before.sheets.get(sheet).unwrap_or(&none))
+    }
+
+    /// Returns true if cells of a sheet may look different than with the values `before`, although their own
+    /// values are the same. Conditional formats depend on other cells.
+    pub fn restyles(&self, before: &Values, sheet: &Sheet) -> bool {
+        let is_changed = |id: &str| !self.changed_since(before, id).is_empty();
+        sheet.compares_cells() && is_changed(sheet.id())
+            || sheet.rules().iter().any(|rule| is_changed(&rule_formulas::id(sheet.id(), &rule.id)))
     }
 
     /// Returns the value of a cell. A formula that is not computed yet counts as empty.

@@ -20,12 +20,14 @@ const FALSE: u8 = 4;
 const FORMULA: u8 = 5;
 const REFUSED: u8 = 6;
 const ERROR: u8 = 7;
+const OVER_LIMIT: u8 = 8;
 
 /// Encodes a batch. Ids of sheets, rows and columns are left out, because an engine works with positions.
 pub fn encode_batch(batch: &Batch) -> Vec<u8> {
     let mut out = Vec::new();
     out.push(u8::from(batch.load.is_some()));
     if let Some(workbook) = &batch.load {
+        out.push(u8::from(workbook.iterates));
         write_size(&mut out, workbook.names.len());
         for (name, formula) in &workbook.names {
             write_byte_string(&mut out, name.as_bytes());
@@ -56,6 +58,8 @@ pub fn encode_batch(batch: &Batch) -> Vec<u8> {
         write_size(&mut out, cell.col);
         write_input(&mut out, &cell.input);
     }
+    out.push(u8::from(batch.alone.is_some()));
+    batch.alone.into_iter().flat_map(<[usize; 3]>::from).for_each(|part| write_size(&mut out, part));
     out
 }
 
@@ -72,7 +76,10 @@ pub fn decode_batch(bytes: &[u8]) -> Result<Batch, BadEncoding> {
         let (row, col) = (read_size(&mut reader)?, read_size(&mut reader)?);
         Ok((sheet, CellInput { row, col, input: read_input(&mut reader)? }))
     });
-    Ok(Batch { load, edits: edits.collect::<Result<_, BadEncoding>>()? })
+    let edits = edits.collect::<Result<_, BadEncoding>>()?;
+    let is_alone = reader.byte()? == 1;
+    let mut part = || read_size(&mut reader);
+    Ok(Batch { load, edits, alone: if is_alone { Some((part()?, part()?, part()?)) } else { None } })
 }
 
 /// Encodes values.
@@ -120,6 +127,7 @@ pub fn decode_values(bytes: &[u8]) -> Result<Outcome, BadEncoding> {
 }
 
 fn read_workbook(reader: &mut Reader<'_>) -> Result<WorkbookInput, BadEncoding> {
+    let iterates = reader.byte()? == 1;
     let names = (0..reader.count(2)?).map(|_| Ok((reader.text()?.to_owned(), reader.text()?.to_owned())));
     let names = names.collect::<Result<_, BadEncoding>>()?;
     let sheets = (0..reader.count(2)?).map(|_| {
@@ -133,7 +141,7 @@ fn read_workbook(reader: &mut Reader<'_>) -> Result<WorkbookInput, BadEncoding> 
         Ok(SheetInput { id: Arc::from(""), name, cells, skipped, rows: Arc::default(), cols: Arc::default() })
     });
     let sheets = sheets.collect::<Result<_, BadEncoding>>()?;
-    Ok(WorkbookInput { sheets, names })
+    Ok(WorkbookInput { sheets, names, iterates })
 }
 
 fn read_runs(reader: &mut Reader<'_>) -> Result<Vec<Range<u32>>, BadEncoding> {
@@ -148,6 +156,7 @@ fn write_input(out: &mut Vec<u8>, input: &Input) {
         Input::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
         Input::Formula(formula) => write_text(out, FORMULA, formula),
         Input::Refused => out.push(REFUSED),
+        Input::OverLimit => out.push(OVER_LIMIT),
     }
 }
 
@@ -160,6 +169,7 @@ fn read_input(reader: &mut Reader<'_>) -> Result<Input, BadEncoding> {
         FALSE => Input::Bool(false),
         FORMULA => Input::Formula(reader.text()?.into()),
         REFUSED => Input::Refused,
+        OVER_LIMIT => Input::OverLimit,
         _ => return Err(BadEncoding::Number),
     })
 }
@@ -217,8 +227,11 @@ mod tests {
                 cols: Arc::default(),
             });
         let names = proptest::collection::vec((".{0,5}", ".{0,5}"), 0..3);
-        (proptest::collection::vec(sheet, 0..3), names)
-            .prop_map(|(sheets, names)| WorkbookInput { sheets, names })
+        (proptest::collection::vec(sheet, 0..3), names).prop_map(|(sheets, names)| WorkbookInput {
+            iterates: names.len() == 1,
+            sheets,
+            names,
+        })
     }
 
     proptest! {
@@ -228,7 +241,7 @@ mod tests {
             edits in proptest::collection::vec((0..3usize, 0..300_000usize, 0..5_000usize, input()), 0..5),
         ) {
             let edits = edits.into_iter().map(|(sheet, row, col, input)| (sheet, CellInput { row, col, input }));
-            let batch = Batch { load: load.map(Arc::new), edits: edits.collect() };
+            let batch = Batch { load: load.map(Arc::new), edits: edits.collect(), alone: Some((1, 2, 3)) };
             prop_assert_eq!(decode_batch(&encode_batch(&batch)), Ok(batch));
         }
 

@@ -61,7 +61,9 @@ fn ends_at_the_limit(what: &str, hostile: &[String]) {
     assert_eq!(fixture.shows(0, 2), "2");
     fixture.type_down(0, hostile);
     assert_eq!(fixture.shows(hostile.len() - 1, 0), LIMIT_ERROR, "{what}");
-    assert_eq!(fixture.shows(0, 2), LIMIT_ERROR, "{what}: nothing is shown that is not computed");
+    assert_eq!(fixture.shows(0, 2), "2", "{what}: the other formulas keep their values");
+    fixture.type_down(3, &["=C1*2".to_owned()]);
+    assert_eq!(fixture.shows(0, 3), "4", "{what}: people go on working");
     fixture.type_down(0, &vec![String::new(); hostile.len()]);
     assert_eq!(fixture.shows(0, 2), "2", "{what}: a new engine computes what is left");
 }

@@ -7,7 +7,12 @@ use rustidocs_document::people::person::is_color;
 use rustidocs_sheet::action::{Action, FontStyle};
 use rustidocs_sheet::rules::Rule;
 use rustidocs_sheet::search::Replacement;
-use rustidocs_sheet::{ChartAction, ChartChange, EditError, SheetDocument, SheetId, StyleChange};
+use rustidocs_sheet::style::is_link;
+use rustidocs_sheet::{
+    Axis, CellRange, ChartAction, ChartChange, EditError, Position, SheetChange, SheetDocument, SheetId,
+    StyleChange,
+};
+use shared::limits::{CHART_SERIES_MAX, FROZEN_LINES_MAX};
 
 use crate::command::{ChartUpdate, Command, Operation};
 use crate::outcome::{ClipboardContent, Notice, Outcome, Refusal};
@@ -51,16 +56,34 @@ pub fn apply(
         Operation::AppendRows { values: rows, raw } => {
             return crate::values::enter(document, values, user, &sheet, None, &rows, raw);
         }
-        Operation::Copy { range, cut, print } => {
+        Operation::Copy { range, cut } => {
             let range = scope.range(&range)?;
             user.bounds.check_copy(scope.sheet, values, range)?;
             let (copied, html) = Copied::take(document, values, &sheet, range, cut && user.may_write())?;
             let content = ClipboardContent { text: copied.text().to_owned(), html };
             // A reader pastes elsewhere, and needs only the forms for other programs.
-            if !print {
-                user.clipboard = user.may_write().then_some(copied);
-            }
+            user.clipboard = user.may_write().then_some(copied);
             return Ok(Outcome { copied: Some(content), ..Outcome::default() });
+        }
+        Operation::Print => {
+            let used = values.used(scope.sheet);
+            user.bounds.check_copy(scope.sheet, values, CellRange::between(Position::default(), used))?;
+            return Ok(Outcome {
+                pages: Some(values.pages(scope.workbook, scope.sheet)?),
+                ..Outcome::default()
+            });
+        }
+        Operation::FreezePanes { at } => {
+            let (at, is_frozen) =
+                (scope.cell(&at)?, scope.sheet.rows().frozen() + scope.sheet.cols().frozen() > 0);
+            let (rows, cols) =
+                if is_frozen { (0, 0) } else { (at.row.max(usize::from(at.col == 0)), at.col) };
+            if rows.max(cols) > FROZEN_LINES_MAX {
+                return Err(EditError::TooLarge.into());
+            }
+            return Ok(document
+                .act_all(&sheet, &[Action::Freeze(Axis::Row, rows), Action::Freeze(Axis::Col, cols)])?
+                .into());
         }
         Operation::Paste { range, text, html } => {
             let (into, html) = (scope.range(&range)?, html.as_deref());
@@ -112,6 +135,7 @@ pub fn apply(
             match &change {
                 StyleChange::Color(color) | StyleChange::Fill(color) => check_color(color.as_deref())?,
                 StyleChange::Borders(_, Some(border)) => check_color(border.color.as_deref())?,
+                StyleChange::Link(Some(target)) if !is_link(target) => return Err(Refusal::NoLink),
                 _ => {}
             }
             Action::Format(scope.range(&range)?, change)
@@ -133,7 +157,24 @@ pub fn apply(
         Operation::AddSheet => Action::AddSheet,
         Operation::RenameSheet { name } => Action::RenameSheet(name),
         Operation::DeleteSheet => Action::DeleteSheet,
-        Operation::InsertChart { range } => Action::Chart(ChartAction::Insert(scope.range(&range)?)),
+        Operation::ChangeSheet { change } => {
+            if let SheetChange::TabColor(color) = &change {
+                check_color(color.as_deref())?;
+            }
+            Action::ChangeSheet(change)
+        }
+        Operation::MakeTable { range } => {
+            let selection = scope.selection(&range)?;
+            let around = values.region(scope.sheet, &selection).filter(|_| selection.is_single());
+            Action::MakeTable(around.map_or(selection.range(), |region| region.range))
+        }
+        Operation::InsertChart { range, more } if more.is_empty() => {
+            Action::Chart(ChartAction::Insert(scope.range(&range)?))
+        }
+        Operation::InsertChart { range, more } => {
+            let all = more.iter().chain([&range]).take(CHART_SERIES_MAX + 1).map(|range| scope.range(range));
+            Action::Chart(ChartAction::InsertApart(all.collect::<Result<_, _>>()?))
+        }
         Operation::ChangeChart { chart, change } => {
             Action::Chart(ChartAction::Change(chart, chart_change(&scope, change)?))
         }
@@ -157,10 +198,10 @@ pub(crate) fn act(
 }
 
 fn chart_change(scope: &Scope<'_>, update: ChartUpdate) -> Result<ChartChange, Refusal> {
-    let ChartUpdate { kind, title, range, layout, at, size } = update;
+    let ChartUpdate { kind, title, range, layout, at, size, stacking } = update;
     let data = range.map(|range| scope.range(&range)).transpose()?;
     let at = at.map(|at| scope.cell(&at)).transpose()?;
-    Ok(ChartChange { kind, title, data, layout, at, size })
+    Ok(ChartChange { kind, title, data, layout, at, size, stacking, ..ChartChange::default() })
 }
 
 fn check_color(color: Option<&str>) -> Result<(), Refusal> {

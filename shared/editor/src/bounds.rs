@@ -174,7 +174,10 @@ fn check_replacement(text: &str, with: &str) -> Result<(), Refusal> {
 /// Refuses a style that no cell can have, before many cells get it.
 fn check_style(change: &StyleChange) -> Result<(), Refusal> {
     let text = match change {
-        StyleChange::Color(text) | StyleChange::Fill(text) | StyleChange::Number(text) => text.as_ref(),
+        StyleChange::Color(text)
+        | StyleChange::Fill(text)
+        | StyleChange::Number(text)
+        | StyleChange::Font(text) => text.as_ref(),
         StyleChange::Borders(_, line) => line.as_ref().and_then(|line| line.color.as_ref()),
         _ => None,
     };

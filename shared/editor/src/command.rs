@@ -3,7 +3,7 @@
 
 use rustidocs_sheet::rules::Test;
 use rustidocs_sheet::search::Query;
-use rustidocs_sheet::{Axis, ChartKind, DataLayout, Style, StyleChange, Workbook};
+use rustidocs_sheet::{Axis, ChartKind, DataLayout, SheetChange, Stacking, Style, StyleChange, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -172,10 +172,23 @@ pub enum Operation {
     RenameSheet { name: String },
     /// Deletes the sheet.
     DeleteSheet,
-    /// Inserts a chart of a range, or of the table around a single cell.
+    /// Changes a setting of the sheet, such as `{"hidden": true}`.
+    ChangeSheet { change: SheetChange },
+    /// Makes a table of a range, or of the cells around a single one. Its first row has the headings.
+    MakeTable { range: RangeRef },
+    /// Freezes the rows above a cell and the columns before it, or the first row at A1. If any are frozen, it
+    /// unfreezes all.
+    FreezePanes { at: CellRef },
+    /// Makes the pages of the sheet for a printer.
+    Print,
+    /// Inserts a chart of a range, or of the table around a single cell. `more` has further ranges that lie
+    /// apart.
     InsertChart {
         #[serde(alias = "area")]
         range: RangeRef,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[ts(as = "Option<_>", optional)]
+        more: Vec<RangeRef>,
     },
     /// Changes the chart with this id.
     ChangeChart {
@@ -189,15 +202,12 @@ pub enum Operation {
     Undo,
     /// Repeats the command that undo took back last.
     Redo,
-    /// Copies cells. With `cut`, they leave their place when they are pasted. With `print`, the user's
-    /// clipboard stays as it is.
+    /// Copies cells. With `cut`, they leave their place when they are pasted.
     Copy {
         #[serde(alias = "area")]
         range: RangeRef,
         #[serde(default)]
         cut: bool,
-        #[serde(default)]
-        print: bool,
     },
     /// Pastes the user's copied cells if `text` is theirs, else the tables in `html`, else `text`.
     Paste {
@@ -228,6 +238,8 @@ pub struct ChartUpdate {
     pub at: Option<CellRef>,
     /// Another width and height, pixels.
     pub size: Option<[u32; 2]>,
+    /// Another way in which the series lie on each other.
+    pub stacking: Option<Stacking>,
 }
 
 impl Operation {
@@ -239,7 +251,7 @@ impl Operation {
     /// Returns true if only writers may ask for it. Readers may copy, and have filters of their own.
     pub fn is_edit(&self) -> bool {
         match self {
-            Operation::Copy { .. } => false,
+            Operation::Copy { .. } | Operation::Print => false,
             Operation::Table(table) => !table.is_filter(),
             _ => true,
         }
@@ -256,6 +268,9 @@ impl Operation {
             Operation::Type { text, .. }
             | Operation::DefineName { formula: text, .. }
             | Operation::Validate { source: text, .. } => text.starts_with('=').then_some(text),
+            Operation::AddRule { test: Test::Formula, values, .. } => {
+                values.first_mut().filter(|text| text.starts_with('='))
+            }
             _ => None,
         }
     }

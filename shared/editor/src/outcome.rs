@@ -13,6 +13,8 @@ pub struct Outcome {
     pub notices: Vec<Notice>,
     /// After a copy: the cells for the clipboard of the system.
     pub copied: Option<ClipboardContent>,
+    /// The pages for a printer, if they were asked for.
+    pub pages: Option<Vec<rustidocs_calc::view::paper::Page>>,
     /// True if the user's own filters may have changed, so that other rows are visible.
     pub is_filtered_anew: bool,
 }
@@ -97,6 +99,9 @@ pub enum Refusal {
     /// A colour is malformed.
     #[error("write a colour as #rrggbb")]
     NoColor,
+    /// A link has another target than a web address, a mail address or a cell.
+    #[error("a link begins with https://, http://, mailto: or #")]
+    NoLink,
     /// Content cannot be appended to a rich text.
     #[error(transparent)]
     Rich(#[from] rustidocs_document::rich::RichTextError),
@@ -131,6 +136,8 @@ impl Refusal {
             Refusal::NoPlace(_) => "no_place",
             Refusal::NotPlainText => "not_plain_text",
             Refusal::Rich(_) => "rich_text",
+            Refusal::NoLink => "no_link",
+            Refusal::Edit(EditError::Table) => "table",
             Refusal::NoColor => "no_color",
             Refusal::ReadOnly => "read_only",
         }

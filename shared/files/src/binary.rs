@@ -5,7 +5,7 @@ use std::io::Cursor;
 
 use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Xls, XlsError, Xlsb, XlsbError};
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Locale, Position, Style};
+use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
 use shared::limits::SHEETS_MAX;
 
 use super::losses::{Losses, Lost};
@@ -66,7 +66,6 @@ where
     book.styles = formats.map(|format| Style { number_format: Some(format), ..Style::default() }).into();
     for (place, sheet) in known.into_iter().enumerate().filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet)
     {
-        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
         let values = workbook.worksheet_range(&sheet.name).map_err(damaged)?;
         let position = |start: Option<(u32, u32)>, row: usize, col: usize| {
             let (first_row, first_col) = start.unwrap_or_default();
@@ -98,7 +97,15 @@ where
             cell.formula = typed;
         }
         let cells = cells.into_values().collect();
-        book.sheets.push(ImportedSheet { name: sheet.name, cells, styles, ..ImportedSheet::default() });
+        let properties =
+            SheetProperties { hidden: sheet.visible != SheetVisible::Visible, ..SheetProperties::default() };
+        book.sheets.push(ImportedSheet {
+            name: sheet.name,
+            cells,
+            styles,
+            properties,
+            ..ImportedSheet::default()
+        });
     }
     Ok((book, losses))
 }

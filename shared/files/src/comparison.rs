@@ -11,6 +11,7 @@ use std::thread;
 use rustidocs_calc::evaluator::Computed;
 use rustidocs_calc::ironcalc::IronCalc;
 use rustidocs_calc::{Engine, Input, STACK_BYTES, Value, WorkbookInput};
+use rustidocs_sheet::formula::functions::{Trait, calls};
 use rustidocs_sheet::formula::scan::{Piece, scan};
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::{CellRange, Edit, Position, SheetDocument, Typed};
@@ -23,11 +24,11 @@ use super::xlsx::formula::{intersected, names_of_ranges};
 /// Author of the notes.
 const AUTHOR: &str = "Import";
 
-/// Functions whose value depends on the time or on the computer. The comparison takes that of the file.
-const CHANGING: [&str; 7] = ["TODAY(", "NOW(", "RAND(", "RANDBETWEEN(", "RANDARRAY(", "CELL(", "INFO("];
-
 /// Part of a number by which programs may differ, because they round in other ways.
 const TOLERANCE: f64 = 1e-9;
+
+/// The change at which other programs stop iterating.
+const ITERATION_STEP: f64 = 0.001;
 
 /// One second, days. Files may have times without its parts.
 const SECOND: f64 = 1.0 / 86_400.0;
@@ -82,8 +83,7 @@ pub(super) fn compare(
         for ImportedCell { at, value, formula } in &sheet.cells {
             let Some(formula) = formula else { continue };
             theirs.insert((place, *at), (value, 1));
-            let upper = formula.to_uppercase();
-            if CHANGING.iter().any(|function| upper.contains(function)) {
+            if calls(formula, Trait::Changing) {
                 ours.cells.insert((at.row as u32, at.col as u32), constant(value));
             }
         }
@@ -102,7 +102,9 @@ pub(super) fn compare(
         let (place, at) = key(&filled[0]);
         let Some((value, cells)) = theirs.get(&(place, at)) else { continue };
         let words = match (filled.len() == *cells, shown(value)) {
-            (_, Some(shown)) if !is_same(value, &filled[0].value) => format!("had the value {shown}"),
+            (_, Some(shown)) if !is_same(value, &filled[0].value, input.iterates) => {
+                format!("had the value {shown}")
+            }
             (false, _) => format!("filled {cells} {}", if *cells == 1 { "cell" } else { "cells" }),
             _ => continue,
         };
@@ -230,11 +232,11 @@ fn shown(value: &Typed) -> Option<String> {
     }
 }
 
-fn is_same(theirs: &Typed, ours: &Value) -> bool {
+fn is_same(theirs: &Typed, ours: &Value, iterates: bool) -> bool {
     match (theirs, ours) {
         (Typed::Number(theirs, date_time), Value::Number(ours)) => {
             let most = if date_time.is_some() { SECOND } else { TOLERANCE * theirs.abs().max(1.0) };
-            (theirs - ours).abs() <= most
+            (theirs - ours).abs() <= most.max(if iterates { ITERATION_STEP } else { 0.0 })
         }
         (Typed::Bool(theirs), Value::Bool(ours)) => theirs == ours,
         // LibreOffice has no logical values, only numbers that look like them.

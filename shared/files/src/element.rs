@@ -51,6 +51,17 @@ impl Package<'_> {
         &mut self,
         part: &str,
         names: &[&str],
+        visit: impl FnMut(Element),
+    ) -> Result<(), FileError> {
+        self.trees_within(part, "", names, visit)
+    }
+
+    /// Does the same, and also visits each element with the name `outer` at its start, without children.
+    pub(super) fn trees_within(
+        &mut self,
+        part: &str,
+        outer: &str,
+        names: &[&str],
         mut visit: impl FnMut(Element),
     ) -> Result<(), FileError> {
         let mut open: Vec<Element> = Vec::new();
@@ -67,6 +78,9 @@ impl Package<'_> {
                         children: Vec::new(),
                         text: String::new(),
                     });
+                }
+                (Event::Start(start), None) if start.local_name().as_ref() == outer => {
+                    visit(Element { start: start.into_owned(), children: Vec::new(), text: String::new() });
                 }
                 (Event::Text(text), Some(element)) => element.text.push_str(&text.xml10_content()),
                 (Event::CData(text), Some(element)) => element.text.push_str(&text.xml10_content()),

@@ -91,7 +91,7 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, F
 
 /// Computes all formulas once, in at most so many seconds.
 pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Outcome> {
-    let batch = Batch { load: Some(workbook.clone()), edits: Vec::new() };
+    let batch = Batch { load: Some(workbook.clone()), ..Batch::default() };
     if let Some(program) = Program::own() {
         let program = Program { seconds, ..program };
         return EngineProcess::start(&program).ok()?.compute(&batch).ok();

@@ -85,6 +85,7 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     losses.add(Lost::Charts, not_taken.charts);
     losses.add(Lost::ConditionalFormats, not_taken.rules);
     losses.add(Lost::InputRules, not_taken.lists);
+    losses.add(Lost::Filters, not_taken.filters);
     Ok(Imported { updates, losses })
 }
 

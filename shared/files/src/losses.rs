@@ -18,7 +18,7 @@ pub struct Losses(BTreeMap<Lost, usize>);
 pub enum Lost {
     /// Diagrams.
     Charts,
-    /// Colours, labels and scales of charts that are kept.
+    /// Labels and scales of charts that are kept.
     ChartDetails,
     /// Pictures.
     Pictures,
@@ -32,7 +32,7 @@ pub enum Lost {
     InputRules,
     /// Rows and columns that stay visible.
     FrozenPanes,
-    /// Filters. Their rows stay hidden.
+    /// Filters, or some of their conditions. Their rows stay hidden.
     Filters,
     /// Groups of rows and columns.
     Groups,
@@ -40,20 +40,24 @@ pub enum Lost {
     Links,
     /// Pivot tables. Their values stay.
     PivotTables,
-    /// Tables. Their cells stay, and formulas refer to them by addresses.
+    /// Turned texts, patterns, gradients and slanted borders of cells.
+    CellDetails,
+    /// Small charts inside cells.
+    Sparklines,
+    /// Page breaks, and other details of printing.
+    PageDetails,
+    /// Sheets from right to left, and hidden zeros.
+    SheetDetails,
+    /// Arrows, buttons, slicers and other shapes.
+    Shapes,
+    /// Tables without headings, or that a file cannot have. Their cells stay.
     Tables,
     /// Macros.
     Macros,
     /// Protection of cells.
     Protection,
-    /// Hidden sheets. They are shown.
-    HiddenSheets,
-    /// Fonts, and sizes of letters.
-    Fonts,
     /// Texts of which only a part has a format.
     RichTexts,
-    /// Looks of cells, in a file from which only values and formulas are read.
-    Looks,
     /// Everything but values, formulas and names, in a file of which nothing else can be read.
     AllButCells,
     /// Sheets of which no formula can be read. Their cells have the values.
@@ -161,9 +165,6 @@ impl Lost {
                 "{count} table (it is a plain range here)",
                 "{count} tables (they are plain ranges here)",
             ),
-            Lost::HiddenSheets => {
-                msgid_plural("{count} hidden sheet is shown", "{count} hidden sheets are shown")
-            }
             Lost::RichTexts => {
                 msgid_plural("{count} text with formats inside it", "{count} texts with formats inside them")
             }
@@ -190,7 +191,7 @@ impl Lost {
             ),
             Lost::FrozenPanes => uncounted(msgid("frozen rows and columns")),
             Lost::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            Lost::ChartDetails => uncounted(msgid("colours, labels and scales of charts")),
+            Lost::ChartDetails => uncounted(msgid("labels and scales of charts")),
             Lost::RuleDetails => uncounted(msgid("details of conditional formats and lists")),
             Lost::TextLooks => uncounted(msgid("fonts, colours, underlining and alignment")),
             Lost::Headers => uncounted(msgid("headers and footers")),
@@ -211,13 +212,16 @@ impl Lost {
                 "the formulas of {count} sheet (their values stay)",
                 "the formulas of {count} sheets (their values stay)",
             ),
-            Lost::AllButCells => {
-                uncounted(msgid("formats, widths, charts, pictures and notes (only xlsx brings them)"))
-            }
+            Lost::AllButCells => uncounted(msgid(
+                "formats, widths, charts, pictures and notes (only xlsx and ods bring formats)",
+            )),
+            Lost::CellDetails => uncounted(msgid("turned texts, patterns and slanted borders")),
+            Lost::Sparklines => msgid_plural("{count} sparkline", "{count} sparklines"),
+            Lost::PageDetails => uncounted(msgid("page breaks and details of printing")),
+            Lost::SheetDetails => uncounted(msgid("hidden zeros, or sheets from right to left")),
+            Lost::Shapes => msgid_plural("{count} shape or control", "{count} shapes and controls"),
             Lost::Macros => uncounted(msgid("macros")),
             Lost::Protection => uncounted(msgid("protection of cells")),
-            Lost::Fonts => uncounted(msgid("fonts and sizes of letters")),
-            Lost::Looks => uncounted(msgid("formats, widths and merged cells (hidden rows are shown)")),
         }
     }
 }

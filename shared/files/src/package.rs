@@ -19,6 +19,8 @@ pub(super) struct Relation {
     pub(super) kind: String,
     /// Path of the other part.
     pub(super) target: String,
+    /// The target as it is written, which is the address of a link.
+    pub(super) address: String,
 }
 
 impl<'f> Package<'f> {
@@ -103,7 +105,8 @@ impl<'f> Package<'f> {
             if element.local_name().as_ref() == "Relationship" {
                 let text = |name| attribute(element, name).unwrap_or_default().into_owned();
                 let kind = text("Type").rsplit('/').next().unwrap_or_default().to_owned();
-                found.push(Relation { id: text("Id"), kind, target: path(folder, &text("Target")) });
+                let address = quick_xml::escape::unescape(&text("Target")).unwrap_or_default().into_owned();
+                found.push(Relation { id: text("Id"), kind, target: path(folder, &text("Target")), address });
             }
             Ok(())
         })?;

@@ -15,7 +15,7 @@ use shared::testing::wait;
 
 use super::*;
 
-fn at(name: &str) -> Position {
+pub(super) fn at(name: &str) -> Position {
     Position::named(name).unwrap()
 }
 
@@ -113,12 +113,12 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     assert_eq!(back.workbook().names().collect::<Vec<_>>(), [("price", "=Sheet1!$A$1".to_owned())]);
 }
 
-fn range(from: &str, to: &str) -> CellRange {
+pub(super) fn range(from: &str, to: &str) -> CellRange {
     CellRange::between(at(from), at(to))
 }
 
 /// Writes a document as xlsx and reads it again. The file must keep everything.
-fn through_xlsx(ours: &SheetDocument) -> SheetDocument {
+pub(super) fn through_xlsx(ours: &SheetDocument) -> SheetDocument {
     let exported = file(ours, Format::Xlsx);
     assert!(exported.losses.is_empty(), "{:?}", exported.losses);
     document(&exported.bytes).0
@@ -158,6 +158,7 @@ fn conditional_formats_and_lists_come_back_from_xlsx() {
         Style { bold: true, color: Some("#9c0006".into()), fill: Some("#ffc7ce".into()), ..Style::default() };
     for test in Test::ALL {
         for (cells, value) in [(range("B2", "C9"), "-1.5"), (range("A1", "A1048576"), "5\" & <more>")] {
+            let value = if test == Test::Formula { "=$A2>LEN(\"5 & <more>\")" } else { value };
             if let Some(rule) = Rule::typed(test, &[value, "7"], style.clone(), &InputContext::default()) {
                 ours.add_rule(FIRST_SHEET, cells, &rule).unwrap();
             }

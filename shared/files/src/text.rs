@@ -10,7 +10,7 @@ use rustidocs_sheet::csv::unescaped;
 use rustidocs_sheet::format::show;
 use rustidocs_sheet::genesis::FIRST_NAME;
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::table::piece;
+use rustidocs_sheet::pasted::piece;
 use rustidocs_sheet::{InputContext, Locale, Position, Style, Typed};
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};

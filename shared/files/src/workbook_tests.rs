@@ -3,11 +3,12 @@
 use std::io::{Cursor, Write};
 
 use rustidocs_calc::Value;
+use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 use zip::write::SimpleFileOptions;
 
 use super::losses::Lost;
-use super::tests::{document, file};
+use super::tests::{at, document, file, range, through_xlsx};
 use super::{Format, Losses};
 
 const MAIN: &str = "xmlns='http://schemas.openxmlformats.org/spreadsheetml/2006/main'";
@@ -17,7 +18,7 @@ const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/r
 const TENS: &str = "A1 10 | A2 20 | A3 30 | A4 40";
 
 /// Makes a file. A sheet is a name and cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
-/// The first sheet has the table Costs in K1:L4. `names` is XML.
+/// The first sheet has the table Costs in K1:L4. `names` is XML. Formulas in a circle are iterated.
 fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
     let relation = |id: usize, kind: &str, target: &str| {
         format!("<Relationship Id='r{id}' Type='{RELATIONS}/{kind}' Target='{target}'/>")
@@ -43,7 +44,7 @@ fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
     }
     let all = |relations: &str| format!("<Relationships>{relations}</Relationships>");
     let columns = "<tableColumns><tableColumn name='Item'/><tableColumn name='Price [#]'/></tableColumns>";
-    let book = format!("<sheets>{listed}</sheets><definedNames>{names}</definedNames>");
+    let book = format!("<sheets>{listed}</sheets><definedNames>{names}</definedNames><calcPr iterate='1'/>");
     parts.extend([
         ("_rels/.rels".to_owned(), all(&relation(0, "officeDocument", "xl/workbook.xml"))),
         ("xl/workbook.xml".to_owned(), format!("<workbook {MAIN} xmlns:r='{RELATIONS}'>{book}</workbook>")),
@@ -51,6 +52,10 @@ fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
         ("xl/worksheets/_rels/0.xml.rels".to_owned(), all(&relation(0, "table", "../table.xml"))),
         ("xl/table.xml".to_owned(), format!("<table displayName='Costs' ref='K1:L4'>{columns}</table>")),
     ]);
+    zipped(parts)
+}
+
+pub(super) fn zipped(parts: Vec<(String, String)>) -> Vec<u8> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (path, xml) in parts {
         zip.start_file(path, SimpleFileOptions::default()).unwrap();
@@ -92,7 +97,7 @@ fn of_formulas(losses: &Losses) -> [usize; 4] {
 }
 
 /// Returns a cell of the first sheet as it is typed, and its value.
-fn shown(document: &SheetDocument, name: &str) -> (String, Value) {
+pub(super) fn shown(document: &SheetDocument, name: &str) -> (String, Value) {
     let (workbook, at) = (document.workbook(), Position::named(name).unwrap());
     let (sheet, values) = (&workbook.sheets()[0], super::values(workbook).unwrap());
     let key = sheet.key_at(at.row, at.col).unwrap();
@@ -109,6 +114,7 @@ fn formulas_have_the_values_that_excel_stored() {
         // Tables
         "K2 a | K3 b | L2 1 | L3 2 | L4 4 | D1 =SUM(Costs[Price '['#']]) → 7 | D2 =VLOOKUP(\"b\",Costs,2,0) → 2",
         "K1 Item | K3 b | D3 =Costs[[#This Row],[Item]] → b | D4 =ROWS(Costs[#All])&Costs[[#Headers],[Item]] → 4Item",
+        "D1 =SUM(Costs[Price '['#']]) → 0 | D2 =COUNT(Costs) → 0",
         // A range in the place of one value
         "B2 =A1:A4*2 → 40 | F1 =MAX(IF(A1:A4>15,A1:A4)) → 0 | F2 =SUM(IF(A1,A1:A4)) → 100 | F3 =SUM(A1:A4*2) → 60",
         "F1 =SUMPRODUCT(LEN(A1:A4)) → 8 | F2 =LOOKUP(2,1/(A1:A4<35),A1:A4) → 30",
@@ -117,6 +123,7 @@ fn formulas_have_the_values_that_excel_stored() {
         "D1 =SUM(S!$A$1:INDEX(S!$A:$A,3)) → 60 | D2 =SUM((A1,A3)) → 40 | B1 1 | C1 2 | D3 =SUM(A1:INDEX(A1:C1,2)) → 11",
         "E1:E2 {=A1:A4*2} → 20 | E2 40 | E3 text | F1 {=A1:A4*3} → 30 | G1 =COUNTBLANK(OFFSET(A4,0,0,,3)) → 2",
         // Functions
+        "D1 =TEXT(3.25,\"[<3]0;0.0\")&\"!\" → 3.3! | D2 =TEXT(0.5,\".00\")&\"!\" → .50!",
         "B1 =#NUM! → #NUM! | B2 =IFERROR(S!#REF!,1)+ISERROR(#DIV/0!) → 2",
         "B1 a | B2 b | B3 c | B4 d | D1 =LOOKUP(\"b\",B1:C4,A1:A4) → 20 | D2 =LOOKUP(25,A1:B4) → b",
         "E1 1 | E2 x | E3 x | E4 x | E5 7 | D1 =MATCH(99,E1:E5,1) → 5 | D2 =VLOOKUP(99,E1:E5,1) → 7",
@@ -173,4 +180,33 @@ fn intersections_and_spilled_ranges_go_through_a_file_again() {
     let (document, losses) = document(&exported.bytes);
     assert_eq!([of_formulas(&exported.losses), of_formulas(&losses)], [[0; 4]; 2]);
     assert_eq!(["B2", "D1"].map(|name| shown(&document, name).0), ["=@A1:A4*2", "=SUM(C1#)"]);
+}
+
+#[test]
+fn formulas_in_a_circle_settle_if_the_file_asks_for_it() {
+    let cells = "A1 1000 | A2 =0.1*(A1+A3)/2 → 105.263157894737 | A3 =A1+A2 → 1105.26315789474 | B1 =ROUND(A2,0) → 105";
+    let mut document = through_xlsx(&right(&[("S", cells)], ""));
+    let sheet = document.workbook().sheets()[0].id().clone();
+    document.type_into(&sheet, at("A1"), "1900").unwrap();
+    assert_eq!(shown(&document, "B1").1, Value::Number(200.0));
+    document.type_into(&sheet, at("A2"), "=A3+1").unwrap();
+    assert!(matches!(shown(&document, "B1").1, Value::Error(_)), "this circle never settles");
+}
+
+#[test]
+fn a_table_grows_with_its_rows_and_goes_through_a_file() {
+    let mut document = SheetDocument::new(7).unwrap();
+    document.paste_text(FIRST_SHEET, range("A1", "A1"), "Item\tPrice\tDouble\na\t1\nb\t2").unwrap();
+    document.make_table(FIRST_SHEET, range("A1", "C3")).unwrap();
+    let cells = [("C2", "=[@Price]*2"), ("C3", "=[@Price]*2"), ("E1", "=SUM(Table1[Double])")];
+    document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
+    let mut document = through_xlsx(&document);
+    assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Double])".to_owned(), Value::Number(6.0)));
+    let sheet = document.workbook().sheets()[0].id().clone();
+    document.type_into(&sheet, at("B4"), "4").unwrap();
+    assert_eq!(shown(&document, "E1").1, Value::Number(14.0), "the new row has the formula of its column");
+    document.type_into(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
+    assert_eq!(shown(&document, "E1").1, Value::Number(14.0), "a total is no row of the table");
+    document.type_into(&sheet, at("C1"), "Twice").unwrap();
+    assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), Value::Number(14.0)));
 }

@@ -4,8 +4,8 @@ use super::rules::Rule;
 use super::search::Replacement;
 use super::selection::Selection;
 use super::{
-    Axis, CellRange, ChartAction, DimensionKey, Edit, EditError, Filter, Position, Sheet, SheetDocument,
-    Style, StyleChange,
+    Axis, CellRange, ChartAction, DimensionKey, Edit, EditError, Filter, Position, Sheet, SheetChange,
+    SheetDocument, Style, StyleChange,
 };
 
 /// One action of a person.
@@ -60,6 +60,10 @@ pub enum Action {
     RenameSheet(String),
     /// Deletes the sheet.
     DeleteSheet,
+    /// Changes a setting of the sheet.
+    ChangeSheet(SheetChange),
+    /// Makes a table of these cells.
+    MakeTable(CellRange),
     /// Replaces a text in cells.
     Replace(Replacement),
     /// Gives a name to cells.
@@ -191,6 +195,8 @@ impl SheetDocument {
             Action::AddSheet => self.add_sheet(None).map(|(_, edit)| edit),
             Action::RenameSheet(name) => self.rename_sheet(sheet, name),
             Action::DeleteSheet => self.delete_sheet(sheet),
+            Action::ChangeSheet(change) => self.change_sheet(sheet, change),
+            Action::MakeTable(range) => self.make_table(sheet, *range),
             Action::Replace(replacement) => self.replace(sheet, replacement),
             Action::NameCells(range, name) => self.name_cells(sheet, *range, name),
             Action::DefineName(name, formula) => self.define_name(sheet, name, formula),

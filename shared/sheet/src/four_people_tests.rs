@@ -122,7 +122,12 @@ fn look() -> impl Strategy<Value = StyleChange> {
 
 /// Random actions on cells.
 fn on_cells() -> impl Strategy<Value = Action> {
-    let rule = |test, values| Rule { test, values, style: Style { bold: true, ..Style::default() } };
+    let rule = |test, values| Rule {
+        test,
+        values,
+        style: Style { bold: true, ..Style::default() },
+        ..Rule::default()
+    };
     let rules = vec![rule(Test::Greater, vec![Operand::Number(1.0)]), rule(Test::Duplicate, Vec::new())];
     let font = select(vec![FontStyle::Bold, FontStyle::Strike]);
     let continued = (cells(), 1..4usize, 0..3usize, any::<bool>()).prop_map(|(from, more, way, copies)| {

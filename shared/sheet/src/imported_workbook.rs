@@ -7,12 +7,13 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::action::DimensionRange;
+use super::chart::{Picture, Series};
 use super::outline::Group;
-use super::rules::Rule;
+use super::rules::{Operand, Rule, StoredRule};
 use super::validation::{DataValidation, Source};
 use super::{
-    Axis, Cell, CellKey, CellRange, Chart, ChartKind, DataLayout, Position, Sheet, SheetId, Style, Typed,
-    Workbook, notes,
+    Axis, Cell, CellKey, CellRange, Chart, ChartKind, Condition, DataLayout, Position, Sheet, SheetId,
+    SheetProperties, Stacking, Style, Table, Typed, Workbook, notes,
 };
 use crate::formula;
 
@@ -50,12 +51,29 @@ pub struct ImportedSheet {
     pub arrays: Vec<CellRange>,
     /// Cells whose formulas may fill any number of cells. The other formulas of a file have a fixed size.
     pub dynamic_arrays: Vec<Position>,
-    /// Conditional formats. The first one that holds for a cell counts.
+    /// Conditional formats, the strongest first. A formula is in the form in which it is shown.
     pub rules: Vec<(CellRange, Rule)>,
     /// Lists to choose from. If a cell has several, the last one counts.
     pub lists: Vec<ImportedValidation>,
-    /// Charts.
+    /// Charts, pictures and text boxes.
     pub charts: Vec<ImportedChart>,
+    /// Tables.
+    pub tables: Vec<Table>,
+    /// The filter for everybody.
+    pub filter: Option<ImportedFilter>,
+    /// Its settings.
+    pub properties: SheetProperties,
+}
+
+/// A filter.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ImportedFilter {
+    /// Its header row, and the rows below.
+    pub range: CellRange,
+    /// Conditions by the positions of their columns.
+    pub conditions: Vec<(usize, Condition)>,
+    /// The rows that it leaves out. In a file they are hidden.
+    pub hidden: Vec<usize>,
 }
 
 /// A list from which people choose the content of cells.
@@ -70,7 +88,7 @@ pub struct ImportedValidation {
 }
 
 /// A chart.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct ImportedChart {
     /// Its kind.
     pub kind: ChartKind,
@@ -84,6 +102,16 @@ pub struct ImportedChart {
     pub at: Position,
     /// Width and height, pixels.
     pub size: [u32; 2],
+    /// Distance from the corner of its cell, pixels.
+    pub offset: [u32; 2],
+    /// How the series lie on each other.
+    pub stacking: Stacking,
+    /// Its own series, with references as they are shown.
+    pub series: Vec<Series>,
+    /// The picture, if it is one.
+    pub picture: Option<Picture>,
+    /// The style of a text box.
+    pub style: Style,
 }
 
 /// One cell.
@@ -189,13 +217,25 @@ impl ImportedWorkbook {
                 notes: notes_of(sheet),
                 arrays: Vec::new(),
                 dynamic_arrays: Vec::new(),
-                rules: sheet.rules().iter().map(|stored| (stored.range, stored.rule.clone())).collect(),
+                rules: sheet
+                    .rules()
+                    .iter()
+                    .map(|rule| {
+                        (rule.range, shown_rule(rule, sheet, |stored| shown(stored, Some(sheet.id()))))
+                    })
+                    .collect(),
                 lists: lists(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
-                charts: charts(sheet),
+                charts: charts(sheet, |stored| shown(stored, None)),
+                tables: sheet.tables.clone(),
+                filter: filter(sheet),
+                properties: sheet.properties.clone(),
             }
         });
         let sheets = sheets.collect();
-        let names = workbook.stored_names().map(|(name, stored)| (name.to_owned(), shown(stored, None)));
+        let names = workbook
+            .stored_names()
+            .filter(|(name, _)| workbook.table(name).is_none())
+            .map(|(name, stored)| (name.to_owned(), shown(stored, None)));
         ImportedWorkbook { sheets, names: names.collect(), styles: palette.styles }
     }
 }
@@ -223,11 +263,47 @@ fn lists(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> 
     all.into_iter().filter_map(list).collect()
 }
 
+fn shown_rule(stored: &StoredRule, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Rule {
+    let values = stored.formula(sheet).map(|formula| vec![Operand::Text(shown(&formula.stored))]);
+    Rule { values: values.unwrap_or_else(|| stored.rule.values.clone()), ..stored.rule.clone() }
+}
+
+fn filter(sheet: &Sheet) -> Option<ImportedFilter> {
+    let filter = sheet.shared_filter()?;
+    let (first_row, cols) = filter.place(sheet)?;
+    let last_row = sheet.used().0.max(first_row + 1) - 1;
+    let conditions = filter
+        .conditions
+        .into_iter()
+        .filter_map(|(col, condition)| Some((sheet.cols().position(col)?, condition)));
+    Some(ImportedFilter {
+        range: CellRange { first_row, last_row, first_col: *cols.start(), last_col: *cols.end() },
+        conditions: conditions.collect(),
+        hidden: sheet.rows().filtered().filter_map(|row| sheet.rows().position(row)).collect(),
+    })
+}
+
 /// Returns the charts whose cells exist.
-fn charts(sheet: &Sheet) -> Vec<ImportedChart> {
+fn charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
     let chart = |(_, chart): (&str, &Chart)| {
-        let Chart { kind, title, layout, size, .. } = chart.clone();
-        Some(ImportedChart { kind, title, data: chart.range(sheet)?, layout, at: chart.place(sheet), size })
+        let Chart { kind, title, layout, size, offset, stacking, mut series, picture, style, .. } =
+            chart.clone();
+        series.iter_mut().flat_map(|series| &mut series.cells).for_each(|cells| *cells = shown(cells));
+        let data =
+            chart.range(sheet).or((!kind.draws_cells() || !series.is_empty()).then(CellRange::default))?;
+        Some(ImportedChart {
+            kind,
+            title,
+            data,
+            layout,
+            at: chart.place(sheet),
+            size,
+            offset,
+            stacking,
+            series,
+            picture,
+            style,
+        })
     };
     sheet.charts().filter_map(chart).collect()
 }

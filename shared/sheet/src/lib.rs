@@ -10,7 +10,8 @@
 //! | `cells` | Y.Map of `"<rowId>:<colId>"` → number, string, boolean or `{f: formula}` |
 //! | `fmt` | Y.Map of cells → style as JSON, and of `if/<id>` → rule of conditional formats |
 //! | `merges` | Y.Map of id → `"<rowId>:<colId>,<rowId>:<colId>"`, two corners |
-//! | `chart/…` | properties of charts, see [`chart`] |
+//! | `chart/…` | properties of charts, pictures and text boxes, see [`chart`] |
+//! | `set/…` | its settings, see [`properties`] |
 //!
 //! If an id is in `rows` or `cols` twice, its first position counts. The ids `r0`, `r1`… (`c0`, `c1`…) that
 //! are missing there come after all others. The attribute `/z` marks the last frozen line. `/f` and `/q`
@@ -56,7 +57,8 @@
 //! - [`outline`]: groups of rows or columns, which can be collapsed.
 //! - [`filter`]: filters of rows. `series`: continues `1`, `2` and `Monday` when cells are filled.
 //! - [`imported_workbook`]: the form between a document and a file of another program.
-//! - `table`: reads tables from the clipboard of other programs.
+//! - [`pasted`]: reads tables from the clipboard of other programs.
+//! - [`table`]: ranges with named columns. [`properties`]: settings of a whole sheet.
 //! - [`genesis`]: the first sheet, with the same bytes for everybody. `growth`: adds implied rows and columns
 //!   to the shared array.
 //! - [`changes`]: changes of a transaction. `read`, `observed`: update the workbook from the merge engine.
@@ -95,7 +97,9 @@ mod order;
 pub mod outline;
 pub mod palette;
 mod parsed_styles;
+pub mod pasted;
 pub mod plain;
+pub mod properties;
 mod range;
 mod read;
 pub mod rules;
@@ -113,7 +117,7 @@ pub use action::Action;
 pub use cell::Cell;
 pub use cell_map::CellKey;
 pub use changes::{Change, Edit};
-pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout};
+pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout, Stacking};
 pub use dimension::{Axis, Dimension, DimensionKey};
 pub use document::SheetDocument;
 pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange, cell_origin};
@@ -122,10 +126,12 @@ pub use filter::{Condition, Filter, OwnFilter, OwnFilters};
 pub use locale::Locale;
 pub use merged::Merges;
 pub use order::Order;
+pub use properties::{SheetChange, SheetProperties};
 pub use range::{CellRange, Position};
 pub use rustidocs_document::roots::{NAMES, NOTES, SHEETS, VALIDATIONS};
 pub use selection::Selection;
 pub use style::Style;
+pub use table::Table;
 pub use undo_stacks::AuthorId;
 pub use workbook::{Sheet, SheetId, Workbook};
 

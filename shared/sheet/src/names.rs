@@ -13,6 +13,9 @@ impl Workbook {
     /// sheet, they are in the sheet `here`.
     pub fn place(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
         let name = name.trim();
+        if let Some((sheet, table)) = self.table(name) {
+            return Some((sheet.id().clone(), table.data().unwrap_or(table.range)));
+        }
         if let Some(stored) = self.known_name(name).and_then(|known| self.names.get(known)) {
             let (sheet, range) = formula::referred(stored, self)?;
             return Some((sheet.id().clone(), range));

@@ -92,6 +92,7 @@ impl Touched {
                     match &*key {
                         key::MOVING => {}
                         key::NAME | key::ORDER | key::DELETED => self.sheets = true,
+                        key if key.starts_with(super::properties::PREFIX) => self.sheets = true,
                         key if chart::is_key(key) => sheet.charts = true,
                         _ => (self.sheets, sheet.whole) = (true, true),
                     }
@@ -150,6 +151,13 @@ impl Touched {
             {
                 touched.read(txn, &map, sheet, &id, &mut changes);
             }
+        }
+        let has_tables = workbook.sheets().iter().any(|sheet| !sheet.tables.is_empty());
+        if changes
+            .iter()
+            .any(|change| change.moves_cells() || has_tables && matches!(change, Change::Cells(..)))
+        {
+            workbook.place_tables();
         }
         changes
     }
@@ -210,7 +218,7 @@ impl TouchedSheet {
             let cells = read::read_cells(txn, map, sheet, &self.cells);
             changed = Some(cells.clone());
             changes.push(Change::Cells(id.clone(), cells));
-            if sheet.finds_duplicates() {
+            if sheet.compares_cells() {
                 changes.push(Change::Styles(id.clone(), None));
             }
         }

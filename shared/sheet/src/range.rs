@@ -13,7 +13,7 @@ pub struct Position {
 }
 
 /// A rectangle of shown cells, including its last row and column.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CellRange {
     /// First row, from 0.
     pub first_row: usize,

@@ -48,6 +48,7 @@ impl Workbook {
             if let Some(validations) = txn.get_map(super::VALIDATIONS) {
                 validation::read(txn, &validations, &mut workbook);
             }
+            workbook.place_tables();
             workbook
         })
     }
@@ -80,6 +81,7 @@ impl Workbook {
             sheet.place_merges();
             sheet.place_rules();
         }
+        workbook.place_tables();
         Ok(workbook)
     }
 }
@@ -112,6 +114,7 @@ pub(super) fn read_sheets<T: ReadTxn>(txn: &T, sheets: &MapRef, workbook: &mut W
         let is_new = at.is_none() || anew.contains(&id);
         let mut sheet = at.map_or_else(|| Sheet::new(id), |at| known.swap_remove(at));
         sheet.order = order;
+        sheet.properties = super::SheetProperties::read(txn, &map);
         sheet.given_name = text(map.get(txn, key::NAME))
             .map(|name| name.chars().take(SHEET_NAME_CHARS_MAX).collect::<String>())
             .filter(|name| !name.trim().is_empty())

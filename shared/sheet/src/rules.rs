@@ -16,13 +16,14 @@ use utoipa::ToSchema;
 use super::cell_map::CellKey;
 use super::entry::{InputContext, Typed};
 use super::style::Style;
-use super::{CellRange, Position, Sheet, format};
+use super::{Axis, CellRange, Position, Sheet, Workbook, format, formula};
+use crate::formula::stored::{self, StoredPart};
 
 /// Start of the keys of rules.
 pub(super) const KEY: &str = "if/";
 
 /// A rule of conditional formats.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Rule {
     /// The condition.
     #[serde(rename = "t")]
@@ -30,16 +31,53 @@ pub struct Rule {
     /// The values of the condition, as many as it [needs](Test::values).
     #[serde(rename = "v", default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<Operand>,
-    /// The style of cells that fulfil the condition. Only letters and colours count.
+    /// The style of cells that fulfil the condition. Letters, colours, borders and the number format count.
     #[serde(rename = "s", default)]
     pub style: Style,
+    /// The ends of a colour scale or of bars, and the middle of a scale that has one.
+    #[serde(rename = "p", default, skip_serializing_if = "Vec::is_empty")]
+    pub stops: Vec<Stop>,
+    /// True if weaker rules add to its style where it holds.
+    #[serde(rename = "w", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_open: bool,
+}
+
+/// A number of a colour scale or of bars, with its colour.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Stop {
+    /// The number.
+    pub at: Threshold,
+    /// Its colour, `#rrggbb`.
+    pub color: String,
+}
+
+/// A number that may depend on all numbers of a range.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Threshold {
+    /// This number.
+    Number(f64),
+    /// So many percent of the way from the least to the greatest number.
+    Percent(f64),
+    /// The number below which so many percent of the others lie.
+    Percentile(f64),
+}
+
+/// The formula of a rule, and the cells for which it is computed.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RuleFormula {
+    /// The formula of the first cell, in stored form.
+    pub stored: String,
+    /// The cells. They are one column if the formula is the same in all columns.
+    pub cells: CellRange,
 }
 
 /// A condition for the value of a cell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Test {
     /// A number above another one.
+    #[default]
     Greater,
     /// A number above another one, or the same.
     AtLeast,
@@ -59,6 +97,12 @@ pub enum Test {
     Empty,
     /// Several cells of the range have this value.
     Duplicate,
+    /// A formula is true. It is written for the first cell of the range.
+    Formula,
+    /// A number gets a colour that shows how great it is.
+    Scale,
+    /// A number gets a bar that shows how great it is.
+    Bar,
 }
 
 /// A value of a condition.
@@ -95,8 +139,17 @@ pub(super) struct Entry {
     pub(super) rule: Rule,
 }
 
-/// The values that several cells of a range have, as texts that are equal if the values are.
-pub type Repeated = Arc<HashSet<String>>;
+/// What rules need to know about all values of a range.
+#[derive(Debug, Default)]
+pub struct RangeValues {
+    /// The values that several cells have, as texts that are equal if the values are.
+    pub repeated: HashSet<String>,
+    /// The numbers, in rising order.
+    pub numbers: Vec<f64>,
+}
+
+/// The values of a range, shared by its cells.
+pub type Repeated = Arc<RangeValues>;
 
 /// Repeated values by the range of their rules.
 pub type RepeatedByRange = Vec<(CellRange, Repeated)>;
@@ -116,7 +169,7 @@ pub(super) struct Kept {
 
 impl Test {
     /// All conditions, in the order of a menu.
-    pub const ALL: [Test; 10] = [
+    pub const ALL: [Test; 13] = [
         Test::Greater,
         Test::AtLeast,
         Test::Less,
@@ -127,15 +180,23 @@ impl Test {
         Test::Contains,
         Test::Empty,
         Test::Duplicate,
+        Test::Formula,
+        Test::Scale,
+        Test::Bar,
     ];
+
+    /// Returns true if the look of a cell depends on the values of all cells of the range.
+    pub fn compares_cells(self) -> bool {
+        matches!(self, Test::Duplicate | Test::Scale | Test::Bar)
+    }
 
     /// Returns the number of values that the condition needs.
     pub fn values(self) -> usize {
         match self {
             Test::Between => 2,
             Test::Greater | Test::AtLeast | Test::Less | Test::AtMost => 1,
-            Test::Equal | Test::Other | Test::Contains => 1,
-            Test::Empty | Test::Duplicate => 0,
+            Test::Equal | Test::Other | Test::Contains | Test::Formula => 1,
+            Test::Empty | Test::Duplicate | Test::Scale | Test::Bar => 0,
         }
     }
 }
@@ -155,14 +216,31 @@ impl Rule {
     pub fn typed(test: Test, values: &[&str], style: Style, context: &InputContext) -> Option<Rule> {
         let values = values.iter().take(test.values()).map(|text| match test {
             Test::Contains => Operand::Text((*text).to_owned()),
+            Test::Formula if !text.trim().is_empty() => {
+                Operand::Text(format!("={}", text.trim().trim_start_matches('=')))
+            }
             _ => Operand::typed(text, context),
         });
-        let rule = Rule { test, values: values.collect(), style };
+        let mut rule = Rule { test, values: values.collect(), style, ..Rule::default() };
+        if matches!(test, Test::Scale | Test::Bar) {
+            let color = std::mem::take(&mut rule.style).fill?;
+            let low = if test == Test::Bar { color.clone() } else { "#ffffff".to_owned() };
+            rule.stops = vec![
+                Stop { at: Threshold::Percent(0.0), color: low },
+                Stop { at: Threshold::Percent(100.0), color },
+            ];
+            rule.is_open = true;
+        }
         rule.is_complete().then_some(rule)
     }
 
+    /// Returns the colour that stands for the rule in a list.
+    pub fn swatch(&self) -> Option<String> {
+        self.stops.last().map(|stop| stop.color.clone()).or_else(|| self.style.fill.clone())
+    }
+
     /// Returns true if the condition has all its values, in the right form.
-    pub(super) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         let is_usable = |value: &Operand| match (self.test, value) {
             (Test::Greater | Test::AtLeast | Test::Less | Test::AtMost | Test::Between, value) => {
                 matches!(value, Operand::Number(_))
@@ -170,7 +248,14 @@ impl Rule {
             (_, Operand::Text(text)) => !text.is_empty(),
             (_, Operand::Number(_)) => true,
         };
-        self.values.len() == self.test.values() && self.values.iter().all(is_usable)
+        let stops = match self.test {
+            Test::Scale => 2..=3,
+            Test::Bar => 2..=2,
+            _ => 0..=0,
+        };
+        stops.contains(&self.stops.len())
+            && self.values.len() == self.test.values()
+            && self.values.iter().all(is_usable)
     }
 
     /// Returns true if a number fulfils the condition. Numbers are equal if their first 15 digits are.
@@ -248,7 +333,7 @@ impl Sheet {
         new: Option<CellRange>,
         filled: impl Fn() -> K,
     ) -> Vec<CellRange> {
-        let rules = self.rules().iter().filter(|stored| stored.rule.test == Test::Duplicate);
+        let rules = self.rules().iter().filter(|stored| stored.rule.test.compares_cells());
         let mut ranges: Vec<CellRange> = Vec::new();
         for range in rules.map(|stored| stored.range).chain(new) {
             if !ranges.contains(&range) {
@@ -284,7 +369,10 @@ impl Clone for RepeatedValues {
 
 impl StoredRule {
     /// Returns the values of the condition as texts, in the number format of the first cell.
-    pub fn shown_values(&self, sheet: &Sheet) -> Vec<String> {
+    pub fn shown_values(&self, workbook: &Workbook, sheet: &Sheet) -> Vec<String> {
+        if let Some(RuleFormula { stored, .. }) = self.formula(sheet) {
+            return vec![formula::show(&stored, workbook, Some(sheet.id()))];
+        }
         let key = sheet.key_at(self.range.first_row, self.range.first_col);
         let code = key.and_then(|key| sheet.number_format(key));
         let text = |value: &Operand| match value {
@@ -294,8 +382,97 @@ impl StoredRule {
         self.rule.values.iter().map(text).collect()
     }
 
+    /// Returns its formula, if it has one. Of a long range, the cells far behind the last content are left
+    /// out.
+    pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
+        let (Test::Formula, [Operand::Text(kept)]) = (self.rule.test, &self.rule.values[..]) else {
+            return None;
+        };
+        let range = self.range;
+        let stored = map_parts(kept, |part, axis, into| {
+            let first = if axis == Axis::Row { range.first_row } else { range.first_col };
+            let lines = sheet.dimension(axis);
+            let at = first.checked_add_signed(part.id.strip_prefix(OFFSET)?.parse().ok()?)?;
+            lines.at(at).filter(|_| into.is_none()).map(|line| lines.id(line).into_owned())
+        });
+        // The steps spare most edits a new start of the engine.
+        let (rows, cols) = sheet.used();
+        let end = |used: usize, step: usize, first: usize, last: usize| {
+            last.min((used.max(first) / step + 2) * step)
+        };
+        let last_col = if self.is_same_in_columns() {
+            range.first_col
+        } else {
+            end(cols, 16, range.first_col, range.last_col)
+        };
+        let last_row = end(rows, 256, range.first_row, range.last_row);
+        Some(RuleFormula { stored, cells: CellRange { last_row, last_col, ..range } })
+    }
+
+    /// Returns true if its formula has the same value in all columns of a row.
+    pub fn is_same_in_columns(&self) -> bool {
+        let [Operand::Text(kept)] = &self.rule.values[..] else { return false };
+        let mut is_same = !kept.to_ascii_uppercase().contains("COLUMN(") && !kept.contains('@');
+        map_parts(kept, |part, axis, _| {
+            is_same &= axis == Axis::Row || part.absolute;
+            None
+        });
+        is_same
+    }
+
     /// Returns true if the rule is for this cell.
     pub fn is_for(&self, at: Position) -> bool {
         self.range.contains((at.row, at.col))
     }
+}
+
+/// Stands in a rule's formula in the place of an id, before a distance from the first cell of its range.
+const OFFSET: char = '~';
+
+/// Returns the stored formula of a range's first cell as a rule keeps it. Rows without `$` become distances
+/// from that cell, and so does its own column. Their ids would follow when rows are sorted or deleted.
+pub(super) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> String {
+    map_parts(stored, |part, axis, into| {
+        let lines = sheet.dimension(axis);
+        let at = lines.position(lines.line(part.id)?).filter(|_| !part.absolute && into.is_none())?;
+        let offset = at as isize - if axis == Axis::Row { first.row } else { first.col } as isize;
+        (axis == Axis::Row || offset == 0).then(|| format!("{OFFSET}{offset}"))
+    })
+}
+
+/// Replaces ids in a stored formula. `map` also gets the id of the sheet, if it is another one.
+fn map_parts(
+    formula: &str,
+    mut map: impl FnMut(StoredPart<'_>, Axis, Option<&str>) -> Option<String>,
+) -> String {
+    let mut out = String::new();
+    for piece in stored::pieces(formula) {
+        let reference = match piece {
+            stored::Piece::Reference(reference) => reference,
+            stored::Piece::Text(text) => {
+                out.push_str(text);
+                continue;
+            }
+            stored::Piece::Broken => return formula::REF_ERROR.to_owned(),
+        };
+        let mut ids = |corner: stored::StoredCorner<'_>| {
+            [(corner.row, Axis::Row), (corner.col, Axis::Col)]
+                .map(|(part, axis)| map(part?, axis, reference.sheet))
+        };
+        let (first, last) = (ids(reference.first), reference.last.map(&mut ids).unwrap_or_default());
+        let (first, last) =
+            (with_ids(reference.first, &first), reference.last.map(|corner| with_ids(corner, &last)));
+        stored::StoredReference { sheet: reference.sheet, first, last }.write(&mut out);
+    }
+    out
+}
+
+fn with_ids<'a>(
+    corner: stored::StoredCorner<'a>,
+    [row, col]: &'a [Option<String>; 2],
+) -> stored::StoredCorner<'a> {
+    let part = |part: Option<StoredPart<'a>>, id: &'a Option<String>| {
+        part.map(|part| StoredPart { id: id.as_deref().unwrap_or(part.id), ..part })
+    };
+    stored::StoredCorner { row: part(corner.row, row), col: part(corner.col, col) }
 }

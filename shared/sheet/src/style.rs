@@ -49,6 +49,51 @@ pub struct Style {
     #[serde(rename = "l", default, skip_serializing_if = "Borders::is_empty")]
     #[ts(as = "Option<_>")]
     pub borders: Borders,
+    /// Size of the letters, half points. Without it, they have [`USUAL_SIZE`].
+    #[serde(rename = "z", default, skip_serializing_if = "Option::is_none")]
+    pub size: Option<u16>,
+    /// Name of the font, such as `Georgia`.
+    #[serde(rename = "f", default, skip_serializing_if = "Option::is_none")]
+    pub font: Option<String>,
+    /// Steps by which the text stands away from its side, each of [`INDENT_PIXELS`].
+    #[serde(rename = "d", default, skip_serializing_if = "Option::is_none")]
+    pub indent: Option<u8>,
+    /// Target of a link, see [`is_link`].
+    #[serde(rename = "h", default, skip_serializing_if = "Option::is_none")]
+    pub link: Option<String>,
+}
+
+/// Usual size of letters, half points.
+pub const USUAL_SIZE: u16 = 22;
+
+/// Width of one step of an indent, pixels.
+pub const INDENT_PIXELS: f64 = 12.0;
+
+/// Longest target of a link, bytes. The rest of a style must fit beside it.
+const LINK_BYTES_MAX: usize = STYLE_BYTES_MAX - 400;
+
+/// Returns true if a link may have this target: a web address, a mail address, or `#` and a place in the
+/// workbook. Others could start programs.
+pub fn is_link(target: &str) -> bool {
+    let starts = |start: &str| target.get(..start.len()).is_some_and(|it| it.eq_ignore_ascii_case(start));
+    ["https://", "http://", "mailto:", "#"].into_iter().any(starts)
+        && target.len() <= LINK_BYTES_MAX
+        && !target.contains(char::is_control)
+}
+
+/// Reads a colour of the form `#rrggbb`. A document may have any text there.
+pub fn rgb(color: &str) -> Option<[u8; 3]> {
+    let digits =
+        color.strip_prefix('#').filter(|it| it.len() == 6 && it.bytes().all(|c| c.is_ascii_hexdigit()))?;
+    let [_, parts @ ..] = u32::from_str_radix(digits, 16).ok()?.to_be_bytes();
+    Some(parts)
+}
+
+/// Returns the colour that lies this share of the way from one to another.
+pub fn mixed(one: [u8; 3], other: [u8; 3], share: f64) -> String {
+    let [red, green, blue] =
+        [0, 1, 2].map(|at| (f64::from(one[at]) * (1.0 - share) + f64::from(other[at]) * share).round() as u8);
+    format!("#{red:02x}{green:02x}{blue:02x}")
 }
 
 /// Horizontal position of the text in a cell.
@@ -133,6 +178,36 @@ impl Borders {
 }
 
 impl Style {
+    /// Returns the size of the letters as a multiple of the usual one.
+    pub fn scale(&self) -> f64 {
+        f64::from(self.size.unwrap_or(USUAL_SIZE).clamp(2, 400)) / f64::from(USUAL_SIZE)
+    }
+
+    /// Returns the name of the font, if it is a plain one.
+    pub fn family(&self) -> Option<&str> {
+        self.font
+            .as_deref()
+            .filter(|name| name.len() <= 64 && name.chars().all(|c| c.is_alphanumeric() || " -_".contains(c)))
+    }
+
+    /// Adds the letters, colours and borders of a weaker style where this one has none.
+    pub fn fill_in(&mut self, weaker: &Style) {
+        (self.bold, self.italic) = (self.bold || weaker.bold, self.italic || weaker.italic);
+        (self.underline, self.strike) = (self.underline || weaker.underline, self.strike || weaker.strike);
+        self.color = self.color.take().or_else(|| weaker.color.clone());
+        self.fill = self.fill.take().or_else(|| weaker.fill.clone());
+        self.number_format = self.number_format.take().or_else(|| weaker.number_format.clone());
+        let (own, other) = (&mut self.borders, &weaker.borders);
+        for (own, other) in [
+            (&mut own.top, &other.top),
+            (&mut own.right, &other.right),
+            (&mut own.bottom, &other.bottom),
+            (&mut own.left, &other.left),
+        ] {
+            *own = own.take().or_else(|| other.clone());
+        }
+    }
+
     pub(super) fn from_json(json: &str) -> Option<Style> {
         if json.len() > STYLE_BYTES_MAX {
             return None;

@@ -17,7 +17,7 @@ use super::merged::Merges;
 use super::notes::Note;
 use super::parsed_styles::ParsedStyles;
 use super::range::{CellRange, Position};
-use super::rules::{Kept, RepeatedValues, StoredRule, Test};
+use super::rules::{Kept, RepeatedValues, StoredRule};
 use super::style::Style;
 use super::validation::DataValidation;
 use crate::formula;
@@ -74,12 +74,31 @@ pub struct Sheet {
     pub(super) own_filter: Option<Arc<OwnFilter>>,
     /// Charts by their ids.
     pub(super) charts: BTreeMap<String, super::Chart>,
+    /// The tables at their current positions. They are stored among the names.
+    pub(super) tables: Vec<super::Table>,
+    pub(super) properties: super::SheetProperties,
 }
 
 impl Workbook {
     /// Returns the sheets in the order in which they are shown.
     pub fn sheets(&self) -> &[Sheet] {
         &self.sheets
+    }
+
+    /// Returns the first sheet that is not hidden. If people have hidden all at once, it is the first one.
+    pub fn first_shown(&self) -> Option<&Sheet> {
+        self.sheets.iter().find(|sheet| !sheet.properties.hidden).or(self.sheets.first())
+    }
+
+    /// Returns true if the sheet with this id exists, and has a tab.
+    pub fn is_shown(&self, id: &str) -> bool {
+        self.sheet(id).is_some_and(|sheet| !sheet.properties.hidden)
+            || self.first_shown().is_some_and(|first| *first.id == *id)
+    }
+
+    /// Returns true if formulas in a circle are computed until they settle.
+    pub fn iterates(&self) -> bool {
+        self.sheets.iter().any(|sheet| sheet.properties.iterates)
     }
 
     /// Returns the sheet with this id.
@@ -202,6 +221,8 @@ impl Sheet {
             notes: BTreeMap::new(),
             own_filter: None,
             charts: BTreeMap::new(),
+            tables: Vec::new(),
+            properties: super::SheetProperties::default(),
         }
     }
 
@@ -218,6 +239,11 @@ impl Sheet {
     /// Returns the formats of numbers and dates.
     pub fn locale(&self) -> &Locale {
         &self.locale
+    }
+
+    /// Its settings.
+    pub fn properties(&self) -> &super::SheetProperties {
+        &self.properties
     }
 
     /// Its rows.
@@ -330,7 +356,7 @@ impl Sheet {
         is_new
     }
 
-    /// Returns the rules of conditional formats. The first one that holds for a cell counts.
+    /// Returns the rules of conditional formats. The strongest comes first.
     pub fn rules(&self) -> &[StoredRule] {
         &self.rules
     }
@@ -341,8 +367,8 @@ impl Sheet {
     }
 
     /// Returns true if a change of one cell may change the look of others.
-    pub fn finds_duplicates(&self) -> bool {
-        self.rules.iter().any(|stored| stored.rule.test == Test::Duplicate)
+    pub fn compares_cells(&self) -> bool {
+        self.rules.iter().any(|stored| stored.rule.test.compares_cells())
     }
 
     /// Forgets what was found out about cells, after some have changed. `None` stands for any cells. Returns

@@ -192,7 +192,14 @@ pub const FORMULA_NESTING_MAX: usize = 256;
 /// engine.
 pub const CALCULATION_MEMORY_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
 
-/// Longest time for one calculation of a workbook, seconds. 100,000 formulas take 31 ms.
+/// Most different formulas of a workbook that are left out because each passes a limit. With more of them,
+/// no formula has a value.
+pub const FORMULAS_OVER_LIMIT_MAX: usize = 4;
+
+/// Most cells of a workbook for which the formula of a conditional format is computed.
+pub const RULE_FORMULAS_MAX: usize = 100_000;
+
+/// Longest processor time for one calculation of a workbook, seconds. 100,000 formulas take 31 ms.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
 /// Longest time for which an action waits for values, seconds: the running calculation, and the next one.
@@ -245,3 +252,27 @@ pub const FILE_MERGES_MAX: usize = 10_000;
 
 /// Most levels of XML in a chart, a note or a rule of a file.
 pub const FILE_NESTING_MAX: usize = 64;
+
+/// Longest picture in a sheet, bytes. It is a part of the document, in one update.
+pub const SHEET_PICTURE_BYTES_MAX: usize = 2 * 1024 * 1024;
+
+/// Most pixels of a picture in a sheet. A small file can unpack to more than the memory of its readers.
+pub const SHEET_PICTURE_PIXELS_MAX: usize = 25_000_000;
+
+/// Least width and height of a picture or a text box, pixels.
+pub const SHEET_PICTURE_SIDE_MIN: u32 = 8;
+
+/// Longest text of a text box, characters.
+pub const TEXT_BOX_CHARS_MAX: usize = 4_000;
+
+/// Most pages that are printed of a sheet.
+pub const PRINTED_PAGES_MAX: usize = 200;
+
+/// Most bytes of the pictures of charts in all printed pages of a sheet.
+pub const PRINTED_PICTURES_BYTES_MAX: usize = 8 * 1024 * 1024;
+
+/// Most tables of a workbook. Each edit of a cell reads their headings.
+pub const TABLES_MAX: usize = 250;
+
+/// Most columns of a table that have names.
+pub const TABLE_COLS_MAX: usize = 1_000;

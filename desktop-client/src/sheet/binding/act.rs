@@ -79,13 +79,22 @@ impl Binding {
                 let active = if extend { selection.active } else { extent };
                 self.parts.grid.select(Selection { active, extent });
             }
-            GridEvent::Clear => self.run(Operation::Clear { range: self.range_ref() }),
+            GridEvent::Clear => self.run_on_all(|range| Operation::Clear { range }),
+            GridEvent::Now(is_time) => {
+                let text =
+                    glib::DateTime::now_local().and_then(|now| now.format(if is_time { "%R" } else { "%F" }));
+                self.run(Operation::Type {
+                    at: self.selection().active.into(),
+                    text: text.map(String::from).unwrap_or_default(),
+                });
+            }
+            GridEvent::Follow(link) => self.follow_link(&link),
             GridEvent::Copy { cut } => self.copy(cut),
             GridEvent::Paste => self.paste(),
             GridEvent::Undo => self.undo(),
             GridEvent::Redo => self.redo(),
-            GridEvent::Bold => self.run(Operation::Bold { range: self.range_ref() }),
-            GridEvent::Italic => self.run(Operation::Italic { range: self.range_ref() }),
+            GridEvent::Bold => self.run_on_all(|range| Operation::Bold { range }),
+            GridEvent::Italic => self.run_on_all(|range| Operation::Italic { range }),
             GridEvent::Tool(event) => self.use_tool(event),
             GridEvent::Resize(part, pixels) => self.resize(part, pixels),
             GridEvent::Menu(part, x, y) => self.open_menu(part, x, y),
@@ -95,8 +104,11 @@ impl Binding {
             GridEvent::Dimension(event) => self.lines_event(event),
             GridEvent::NewSheet => self.tab_event(TabEvent::Add),
             GridEvent::OtherSheet(by) => {
-                let place = self.place().saturating_add_signed(isize::try_from(by).unwrap_or(0));
-                self.turn_to(place);
+                let places =
+                    std::iter::successors(Some(self.place()), |place| place.checked_add_signed(by as isize));
+                let mut sheets = places.skip(1).map_while(|place| Some((place, self.sheet_at(place)?.0)));
+                let next = sheets.find(|(_, id)| self.replica.borrow().workbook().is_shown(id));
+                next.into_iter().for_each(|(place, _)| self.turn_to(place));
             }
         }
     }

@@ -74,7 +74,7 @@ impl Binding {
     pub(super) fn show_charts(self: &Rc<Self>) {
         let Some(overlay) = self.charts.overlay.borrow().clone() else { return };
         let charts = self.with_sheet(|_, sheet| {
-            let place = |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.place(sheet), chart.size));
+            let place = |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.place(sheet), chart.clone()));
             sheet.charts().map(place).collect::<BTreeMap<_, _>>()
         });
         let charts = charts.unwrap_or_default();
@@ -85,13 +85,13 @@ impl Binding {
         let gone: Vec<String> = shown.keys().filter(|id| !charts.contains_key(*id)).cloned().collect();
         let gone: Vec<ChartView> =
             gone.iter().filter_map(|id| shown.remove(id)).map(|gone| gone.view).collect();
-        for (id, (at, size)) in charts {
+        for (id, (at, own)) in charts {
             let chart = shown.entry(id.clone()).or_insert_with(|| {
                 let view = self.new_chart_view(id);
                 view.insert_before(&overlay, Some(self.parts.editor.widget()));
                 Shown { view, drawn: None }
             });
-            chart.view.set_place(at, size);
+            chart.view.set_place(at, &own);
         }
         drop(shown);
         for view in gone {
@@ -129,7 +129,9 @@ impl Binding {
         let values = self.values.borrow().clone();
         let mut shown = self.charts.shown.borrow_mut();
         for (id, Shown { view, drawn }) in shown.iter_mut() {
-            let plot = self.with_sheet(|_, sheet| Some(values.plot(sheet, sheet.chart(id)?))).flatten();
+            let plot = self
+                .with_sheet(|workbook, sheet| Some(values.plot(workbook, sheet, sheet.chart(id)?)))
+                .flatten();
             let Some(plot) = plot else { continue };
             if drawn.as_ref().is_some_and(|(known, dark)| *known == plot && *dark == is_dark) {
                 continue;
@@ -157,18 +159,23 @@ impl Binding {
         let before: Vec<String> = self.charts.shown.borrow().keys().cloned().collect();
         let sheet = self.shown.borrow().clone();
         let on = sheet.clone();
-        self.run_then(&sheet, Operation::InsertChart { range: self.range_ref() }, move |binding| {
-            if binding.parts.editor.is_editing() || *binding.shown.borrow() != on {
-                return;
-            }
-            let shown = binding.charts.shown.borrow();
-            let new = shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
-            drop(shown);
-            if let Some(view) = new {
-                binding.parts.grid.reveal(view.at());
-                view.grab_focus();
-            }
-        });
+        self.run_then(
+            &sheet,
+            Operation::InsertChart { range: self.range_ref(), more: self.more_ranges() },
+            move |binding| {
+                if binding.parts.editor.is_editing() || *binding.shown.borrow() != on {
+                    return;
+                }
+                let shown = binding.charts.shown.borrow();
+                let new =
+                    shown.iter().find(|(id, _)| !before.contains(id)).map(|(_, shown)| shown.view.clone());
+                drop(shown);
+                if let Some(view) = new {
+                    binding.parts.grid.reveal(view.at());
+                    view.grab_focus();
+                }
+            },
+        );
     }
 
     /// Gives the keyboard focus to the first chart.
@@ -211,8 +218,11 @@ impl Binding {
             }
             ChartEvent::Move(across, down) => {
                 let moved = self.parts.grid.read(|model| Position {
-                    row: nearest(&model.rows, model.rows.offset(at.row) + down),
-                    col: nearest(&model.cols, model.cols.offset(at.col) + across),
+                    row: nearest(&model.rows, model.rows.offset(at.row) + f64::from(chart.offset[1]) + down),
+                    col: nearest(
+                        &model.cols,
+                        model.cols.offset(at.col) + f64::from(chart.offset[0]) + across,
+                    ),
                 });
                 self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
             }
@@ -233,7 +243,7 @@ impl Binding {
 
     fn change_chart(self: &Rc<Self>, id: &str, change: ChartChange) {
         if change != ChartChange::default() {
-            let ChartChange { kind, title, data, layout, at, size } = change;
+            let ChartChange { kind, title, data, layout, at, size, stacking, .. } = change;
             let change = ChartUpdate {
                 kind,
                 title,
@@ -241,6 +251,7 @@ impl Binding {
                 layout,
                 at: at.map(Into::into),
                 size,
+                stacking,
             };
             self.run(Operation::ChangeChart { chart: id.to_owned(), change });
         }
@@ -315,6 +326,7 @@ fn content(made: Result<Pixels, String>) -> Content {
 /// The chart in words, such as `Sales, Columns, 2 series`.
 fn described(plot: &Result<Plot, Unfit>) -> String {
     match plot {
+        Ok(plot) if !plot.kind.draws_cells() => format!("{} {}", kind_name(plot.kind), plot.title),
         Ok(plot) => {
             let count =
                 trn!("{count} series", "{count} series", plot.series.len(), count = plot.series.len());

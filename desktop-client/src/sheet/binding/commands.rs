@@ -83,7 +83,7 @@ impl Binding {
 
     /// Publishes the edit of a command, and shows all that it did.
     pub(super) fn show_outcome(self: &Rc<Self>, outcome: Outcome) {
-        let Outcome { edit, notices, copied, is_filtered_anew, selection: _ } = outcome;
+        let Outcome { edit, notices, copied, is_filtered_anew, selection: _, pages: _ } = outcome;
         self.publish(edit);
         if let Some(copied) = copied {
             self.put_on_clipboard(copied);

@@ -29,7 +29,7 @@ const NO_ANSWER: &str = msgid("The other program did not send what it copied, so
 impl Binding {
     /// Copies the selected cells. With `cut` they stay until they are pasted, and then leave their place.
     pub(super) fn copy(self: &Rc<Self>, cut: bool) {
-        self.run(Operation::Copy { range: self.range_ref(), cut, print: false });
+        self.run(Operation::Copy { range: self.range_ref(), cut });
     }
 
     /// Puts copied cells on the clipboard.

@@ -51,7 +51,7 @@ impl Binding {
         add("cut", |binding| binding.copy(true));
         add("copy", |binding| binding.copy(false));
         add("paste", |binding| binding.paste());
-        add("clear", |binding| binding.run(Operation::Clear { range: binding.range_ref() }));
+        add("clear", |binding| binding.run_on_all(|range| Operation::Clear { range }));
         add("insert-chart", |binding| binding.insert_chart());
         add("go-to-chart", |binding| binding.go_to_chart());
         add("insert-rows", |binding| binding.insert(Axis::Row));

@@ -45,6 +45,9 @@ impl Binding {
 
     /// Selects cells of any sheet.
     pub(super) fn go_to(self: &Rc<Self>, sheet: &SheetId, range: CellRange) {
+        if !self.replica.borrow().workbook().is_shown(sheet) {
+            return (self.report)(BindingEvent::Message(tr("These cells are in a hidden sheet.").into()));
+        }
         let place = self.replica.borrow().workbook().sheets().iter().position(|other| other.id() == sheet);
         if let Some(place) = place {
             self.turn_to(place);

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use rustidocs_sheet::changes::{REORDERED, TORN};
-use rustidocs_sheet::{CellKey, CellRange, Change, Dimension, SheetId};
+use rustidocs_sheet::{CellKey, CellRange, Change, Dimension, Sheet, SheetId};
 
 use super::{Binding, BindingEvent};
 use crate::i18n::{filled, tr};
@@ -15,6 +15,7 @@ use crate::sheet::axis::Axis;
 use crate::sheet::grid::Shown;
 use crate::sheet::grid::model::{COLUMN_WIDTH, ROW_HEIGHT};
 use crate::sheet::selection::{Position, Selection};
+use crate::sheet::tabs::Tab;
 
 /// Rows and columns around the viewport that the grid has too. There are enough of them that scrolling needs
 /// new cells only every few frames, and so few that no frame is late.
@@ -146,6 +147,7 @@ impl Binding {
         self.parts.grid.update(|model| {
             (model.merges, model.selection) = (merges, Selection::cell(active));
             (model.pointed, model.hovered) = (None, None);
+            model.forget_more();
         });
         self.show(&[Change::Sheets]);
         self.parts.grid.reveal(active);
@@ -159,28 +161,37 @@ impl Binding {
     }
 
     fn show_tabs(&self) {
-        let names: Vec<String>;
+        let replica = self.replica.borrow();
+        let workbook = replica.workbook();
+        if !workbook.is_shown(&self.shown.borrow())
+            && let Some(first) = workbook.first_shown()
         {
-            let replica = self.replica.borrow();
-            let sheets = replica.workbook().sheets();
-            if !sheets.iter().any(|sheet| *sheet.id() == *self.shown.borrow())
-                && let Some(first) = sheets.first()
-            {
-                // Somebody deleted the shown sheet.
-                self.shown.replace(first.id().clone());
-            }
-            names = sheets.iter().map(|sheet| sheet.name().to_owned()).collect();
+            // Somebody deleted or hid the shown sheet.
+            self.shown.replace(first.id().clone());
         }
-        self.parts.tabs.set(names, self.place());
+        let tab = |sheet: &Sheet| Tab {
+            name: sheet.name().to_owned(),
+            color: sheet.properties().tab_color.as_ref().and_then(|color| color.parse().ok()),
+            hidden: !workbook.is_shown(sheet.id()),
+        };
+        let tabs = workbook.sheets().iter().map(tab).collect();
+        drop(replica);
+        self.parts.tabs.set(tabs, self.place());
     }
 
     pub(super) fn show_lines(&self) {
         let axes = self.with_sheet(|_, sheet| {
-            (axis(sheet.rows(), ROW_HEIGHT), axis(sheet.cols(), COLUMN_WIDTH), *sheet.locale())
+            (
+                axis(sheet.rows(), ROW_HEIGHT),
+                axis(sheet.cols(), COLUMN_WIDTH),
+                *sheet.locale(),
+                sheet.properties().hides_grid,
+            )
         });
-        if let Some((rows, cols, locale)) = axes {
+        if let Some((rows, cols, locale, hides_grid)) = axes {
             let used = self.used();
             self.parts.grid.update(|model| {
+                model.hides_grid = hides_grid;
                 (model.rows, model.cols, model.used, model.locale) = (rows, cols, used, locale)
             });
         }

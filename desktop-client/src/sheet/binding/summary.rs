@@ -11,6 +11,10 @@ impl Binding {
     /// Sum, average and count of the numbers in the selection. Without numbers it is the size of the
     /// selection. For one cell with an error it is the explanation.
     pub(in crate::sheet) fn summary(&self) -> String {
+        if !self.parts.grid.read(|model| model.more().is_empty()) {
+            // It would be the sum of only the last range.
+            return String::new();
+        }
         let range = self.range();
         if range.cells() < 2 {
             return self.error_in_words().unwrap_or_default();

@@ -204,7 +204,7 @@ impl Binding {
 
     // The filter
 
-    fn toggle_filter(self: &Rc<Self>) {
+    pub(super) fn toggle_filter(self: &Rc<Self>) {
         self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
     }
 

@@ -28,7 +28,8 @@ impl Frame<'_> {
             let (x, y, width, height) = self.pixels(range);
             let shown = model.cells.get(&Position { row: range.first_row, col: range.first_col });
             let color = shown.and_then(|shown| shown.fill).unwrap_or(colors.base);
-            fill(snapshot, &color, x, y, width - 1.0, height - 1.0);
+            let line = if shown.is_some_and(|shown| shown.fill.is_some()) { 0.0 } else { 1.0 };
+            fill(snapshot, &color, x, y, width - line, height - line);
             if let Some(shown) = shown {
                 let (x, y) = (self.x(range.first_col), self.y(range.first_row));
                 let (width, height) = (self.x(range.last_col + 1) - x, self.y(range.last_row + 1) - y);

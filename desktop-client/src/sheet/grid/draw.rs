@@ -5,6 +5,7 @@ use std::ops::Range;
 use relm4::gtk;
 use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, graphene};
+use rustidocs_calc::view::rendered::SHRINK_MAX;
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::address::column_name;
 use rustidocs_sheet::{CellRange, format};
@@ -117,8 +118,10 @@ impl Frame<'_> {
         cols: &Range<usize>,
     ) {
         fill(snapshot, &colors.base, 0.0, 0.0, self.width, self.height);
+        if !self.model.hides_grid {
+            self.lines(snapshot, colors, rows, cols);
+        }
         self.fills(snapshot, rows, cols);
-        self.lines(snapshot, colors, rows, cols);
         self.texts(widget, snapshot, colors, rows, cols);
         self.merged(widget, snapshot, colors, rows, cols);
         self.borders(snapshot, colors, rows, cols);
@@ -200,9 +203,19 @@ impl Frame<'_> {
         for row in self.model.rows.seen(rows.clone()) {
             for col in cols.clone() {
                 let shown = self.model.cells.get(&Position { row, col });
+                let (x, width, height) = (self.x(col), self.model.cols.size(col), self.model.rows.size(row));
                 if let Some(color) = shown.and_then(|shown| shown.fill) {
-                    let (width, height) = (self.model.cols.size(col), self.model.rows.size(row));
-                    fill(snapshot, &color, self.x(col), self.y(row), width, height);
+                    fill(snapshot, &color, x, self.y(row), width, height);
+                }
+                if let Some((from, to, color)) = shown.and_then(|shown| shown.bar) {
+                    fill(
+                        snapshot,
+                        &with_alpha(&color, 0.7),
+                        x + from * width,
+                        self.y(row) + 2.0,
+                        (to - from) * width - 1.0,
+                        height - 5.0,
+                    );
                 }
             }
         }
@@ -228,25 +241,44 @@ impl Frame<'_> {
                     continue;
                 }
                 // Texts run on over empty neighbours. Numbers do not: `fitted` makes them shorter.
-                let mut end = col + 1;
-                if shown.align == Align::Left && !shown.wrap && !shown.text.is_empty() {
-                    let is_free = |at| !model.cells.contains_key(&at) && !is_merged(at);
-                    while end < cols.end && is_free(Position { row, col: end }) {
-                        end += 1;
-                    }
-                }
-                let (x, width) = (self.x(col), model.cols.offset(end) - model.cols.offset(col));
-                let color = letters(shown, colors);
-                if end > col + 1 && shown.fill.is_none() {
-                    let text = f64::from(self.layouts.layout(&context, shown, NATURAL).0.pixel_size().0);
+                let runs = shown.number.is_none() && !shown.wrap && !shown.text.is_empty();
+                let is_free = |col: &usize| {
+                    let at = Position { row, col: *col };
+                    runs && model.cells.get(&at).is_none_or(|other| other.text.is_empty()) && !is_merged(at)
+                };
+                let before = (cols.start..col)
+                    .rev()
+                    .take_while(|_| shown.align != Align::Left)
+                    .take_while(is_free)
+                    .count();
+                let after = (col + 1..cols.end)
+                    .take_while(|_| shown.align != Align::Right)
+                    .take_while(is_free)
+                    .count();
+                let (mut x, mut width) = (self.x(col), model.cols.size(col));
+                if before + after > 0 && width > 0.0 {
+                    let text = f64::from(self.layouts.layout(&context, shown, NATURAL).0.pixel_size().0)
+                        + shown.indent;
+                    let (left, right) = (x - self.x(col - before), self.x(col + after + 1) - x - width);
+                    let lacking = (text + 2.0 * PADDING + 1.0 - width).max(0.0);
+                    let (left, right) = match shown.align {
+                        Align::Center => {
+                            (left.min(right).min(lacking / 2.0), left.min(right).min(lacking / 2.0))
+                        }
+                        _ => (left.min(lacking), right.min(lacking)),
+                    };
+                    (x, width) = (x - left, width + left + right);
                     // No line goes through words.
-                    for border in
-                        (col + 1..end).map(|col| self.x(col)).take_while(|at| *at < x + PADDING + text)
-                    {
-                        fill(snapshot, &colors.base, border - 1.0, y, 1.0, height - 1.0);
+                    let is_bare = |col: &usize| {
+                        model.cells.get(&Position { row, col: col - 1 }).is_none_or(|it| it.fill.is_none())
+                    };
+                    for border in (col - before + 1..=col + after).filter(is_bare).map(|col| self.x(col)) {
+                        if x + PADDING < border && border < x + width - PADDING {
+                            fill(snapshot, &colors.base, border - 1.0, y, 1.0, height - 1.0);
+                        }
                     }
                 }
-                self.text(&context, snapshot, shown, &color, (x, y, width, height));
+                self.text(&context, snapshot, shown, &letters(shown, colors), (x, y, width, height));
             }
         }
     }
@@ -259,14 +291,16 @@ impl Frame<'_> {
         color: &gdk::RGBA,
         (x, y, width, height): (f64, f64, f64, f64),
     ) {
+        let indent = if shown.align == Align::Center { 0.0 } else { shown.indent.min(width / 2.0) };
+        let (x, width) = (if shown.align == Align::Left { x + indent } else { x }, width - indent);
         let room = (width - 2.0 * PADDING) as i32;
         if room <= 0 || height < 4.0 || shown.text.is_empty() {
             return;
         }
-        let (mut layout, text_height) = self.layouts.layout(context, shown, room);
+        let (mut layout, mut text_height) = self.layouts.layout(context, shown, room);
         if let Some(number) = shown.number.filter(|_| layout.is_ellipsized()) {
             let fitted = self.fitted(context, shown, number, room);
-            layout = self.layouts.layout(context, &fitted, room).0;
+            (layout, text_height) = self.layouts.layout(context, &fitted, room);
         }
         let text_height = f64::from(text_height);
         let space = ((ROW_HEIGHT - text_height) / 2.0).max(1.0).floor();
@@ -290,7 +324,8 @@ impl Frame<'_> {
         }
     }
 
-    /// Shortens a number that is wider than its cell: to fewer decimal places, or to a row of `#`. A number
+    /// Shortens a number that is wider than its cell: to fewer decimal places, to smaller digits, or to a row
+    /// of `#`. A number
     /// that is only cut would look like another number.
     fn fitted(&mut self, context: &gtk::pango::Context, shown: &Shown, number: Number, room: i32) -> Shown {
         let natural = self.layouts.layout(context, shown, NATURAL).0.pixel_size().0;
@@ -299,6 +334,10 @@ impl Frame<'_> {
             Number::Plain(number) => format::fitted(number, letters, &self.model.locale),
             Number::Formatted => None,
         };
+        let share = f64::from(room - 2) / f64::from(natural.max(1)) * 0.96;
+        if shorter.as_ref().is_none_or(|text| text.contains('E')) && share >= SHRINK_MAX * 0.96 {
+            return Shown { scale: Some(shown.scale.unwrap_or(1.0) * share), ..shown.clone() };
+        }
         Shown { text: shorter.unwrap_or_else(|| "#".repeat(letters.max(1))).into(), ..shown.clone() }
     }
 
@@ -329,6 +368,11 @@ impl Frame<'_> {
     }
 
     fn selection(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
+        for other in self.model.more() {
+            let (x, y, width, height) = self.range(&other.clamped(self.model.size()));
+            fill(snapshot, &with_alpha(&colors.accent, 0.14), x, y, width, height);
+            outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
+        }
         let selection = &self.model.selection;
         let (x, y, width, height) = self.range(selection);
         if !selection.is_single() {

@@ -236,6 +236,9 @@ impl Grid {
         let changed = {
             let mut model = self.model.borrow_mut();
             let selection = model.merges.selected(selection.clamped(model.size()));
+            if model.selection.active != selection.active {
+                model.forget_more();
+            }
             if model.selection != selection {
                 model.tabbed = None;
             }

@@ -34,6 +34,8 @@ pub(super) enum Drag {
     Resize(Part, f64),
 }
 
+/// Most ranges that are selected beside the last one.
+const RANGES_MAX: usize = shared::limits::CHART_SERIES_MAX;
 /// Smallest size that a drag gives a line, pixels.
 const LINE_MIN: f64 = 8.0;
 /// Shortest way of a drag that moves lines, pixels. A shorter one is a click.
@@ -65,7 +67,16 @@ pub(super) fn attach(grid: &Grid) {
         grid,
         move |gesture, count, x, y| {
             let shift = gesture.current_event_state().contains(ModifierType::SHIFT_MASK);
-            clicked(&grid, gesture.current_button(), count, shift, x, y);
+            let adds = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
+            let (before, button) =
+                (grid.read(|model| (model.more().to_vec(), model.selection)), gesture.current_button());
+            clicked(&grid, button, count, shift, x, y);
+            if button == gtk::gdk::BUTTON_PRIMARY
+                && !shift
+                && !matches!(*grid.imp().drag.borrow(), Drag::Point(_) | Drag::Fill)
+            {
+                keep_selected(&grid, adds.then_some(before), part(&grid, x, y));
+            }
         }
     ));
     grid.add_controller(clicks);
@@ -193,6 +204,25 @@ fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
         } else {
             select_still(grid, chosen);
         }
+    }
+}
+
+/// After a click with Ctrl, the ranges that were selected `before` stay so. On a link, it opens that instead.
+fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<Part>) {
+    let link = grid.read(|model| {
+        if let Some(Part::Cell(at)) = part {
+            model.cells.get(&model.merges.shown(at))?.link.clone()
+        } else {
+            None
+        }
+    });
+    let more = match (before, link) {
+        (Some(_), Some(link)) => return grid.imp().report(GridEvent::Follow(link)),
+        (Some((more, last)), None) => more.into_iter().chain([last]).take(RANGES_MAX).collect(),
+        (None, _) => Vec::new(),
+    };
+    if grid.read(|model| model.more.0 != more) {
+        grid.update(|model| model.more = (more, model.selection.active));
     }
 }
 
@@ -380,6 +410,8 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         (Key::z, true) if shift => GridEvent::Redo,
         (Key::z, true) => GridEvent::Undo,
         (Key::g | Key::G, true) => GridEvent::AskCell,
+        (Key::semicolon, true) => GridEvent::Now(false),
+        (Key::colon, true) => GridEvent::Now(true),
         (Key::F11, false) if shift => GridEvent::NewSheet,
         (Key::Page_Down, true) => GridEvent::OtherSheet(1),
         (Key::Page_Up, true) => GridEvent::OtherSheet(-1),

@@ -20,6 +20,9 @@ struct Key {
     align: Align,
     /// Bold, italic, underline, strike, wrapped.
     looks: [bool; 5],
+    /// Size of the letters, thousandths of the usual one.
+    size: Option<u32>,
+    font: Option<Rc<str>>,
 }
 
 /// Layouts by text, width and style.
@@ -50,6 +53,8 @@ impl Layouts {
             width,
             align: shown.align,
             looks: [shown.bold, shown.italic, shown.underline, shown.strike, shown.wrap],
+            size: shown.scale.map(|scale| (scale * 1_000.0) as u32),
+            font: shown.font.clone(),
         };
         let entry = self.kept.entry(key).or_insert_with(|| {
             let layout = lay_out(context, shown, width);
@@ -76,7 +81,19 @@ fn lay_out(context: &pango::Context, shown: &Shown, width: i32) -> pango::Layout
         Align::Center => pango::Alignment::Center,
         Align::Right => pango::Alignment::Right,
     });
+    layout.set_attributes(Some(&letters(shown)));
+    layout
+}
+
+/// The font, the size and the style of a cell's letters.
+pub(in crate::sheet) fn letters(shown: &Shown) -> pango::AttrList {
     let attributes = pango::AttrList::new();
+    if let Some(scale) = shown.scale {
+        attributes.insert(pango::AttrFloat::new_scale(scale));
+    }
+    if let Some(font) = &shown.font {
+        attributes.insert(pango::AttrString::new_family(font));
+    }
     if shown.bold {
         attributes.insert(pango::AttrInt::new_weight(pango::Weight::Bold));
     }
@@ -89,8 +106,7 @@ fn lay_out(context: &pango::Context, shown: &Shown, width: i32) -> pango::Layout
     if shown.strike {
         attributes.insert(pango::AttrInt::new_strikethrough(true));
     }
-    layout.set_attributes(Some(&attributes));
-    layout
+    attributes
 }
 
 /// The text of a header, centred.

@@ -28,6 +28,7 @@ pub mod model;
 mod panes;
 
 pub use hit::Part;
+pub(super) use layouts::letters;
 pub use marks::DimensionEvent;
 use model::ARROW_WIDTH;
 pub use model::{Align, Model, Number, Peer, Shown};
@@ -82,6 +83,10 @@ pub enum GridEvent {
     Menu(Part, f64, f64),
     /// Other rows or columns became visible.
     Viewport,
+    /// Types the date of today, or the time if the flag is true.
+    Now(bool),
+    /// Opens the target of a link.
+    Follow(String),
     /// Opens the note of the active cell.
     Note,
     /// Opens the list of the active cell.

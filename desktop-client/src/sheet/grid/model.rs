@@ -52,6 +52,16 @@ pub struct Shown {
     pub wrap: bool,
     /// Lines above, right of, below and left of the cell. `None` instead of a colour is that of texts.
     pub borders: [Option<(BorderLine, Option<gdk::RGBA>)>; 4],
+    /// Size of the letters as a multiple of the usual one. `None` for 1.
+    pub scale: Option<f64>,
+    /// Fonts in the order in which they are tried.
+    pub font: Option<Rc<str>>,
+    /// Distance of the text from its side, pixels.
+    pub indent: f64,
+    /// Target of its link.
+    pub link: Option<String>,
+    /// The bar behind the text: both ends as shares of the cell's width, and its colour.
+    pub bar: Option<(f64, f64, gdk::RGBA)>,
 }
 
 impl From<RenderedCell> for Shown {
@@ -73,6 +83,11 @@ impl From<RenderedCell> for Shown {
             vertical: look.vertical,
             wrap: look.wrap,
             borders: [top, right, bottom, left].map(line),
+            scale: look.scale,
+            font: look.font.map(Rc::from),
+            indent: look.indent,
+            link: look.link,
+            bar: look.bar.and_then(|bar| Some((bar.from, bar.to, color(Some(bar.color))?))),
         }
     }
 }
@@ -109,6 +124,11 @@ pub struct Model {
     pub(super) spanned_rows: usize,
     /// The selected cells.
     pub selection: Selection,
+    /// The ranges that were selected with Ctrl before it. They count as long as its active cell is the one
+    /// beside them.
+    pub(super) more: (Vec<Selection>, Position),
+    /// True if the lines between cells are not drawn.
+    pub hides_grid: bool,
     /// The cells that were last put into a formula by pointing.
     pub pointed: Option<Selection>,
     /// The cells to which the open formula refers, each with the number of its colour.
@@ -143,6 +163,8 @@ impl Default for Model {
             used: Position::default(),
             spanned_rows: 0,
             selection: Selection::default(),
+            more: Default::default(),
+            hides_grid: false,
             pointed: None,
             referred: Vec::new(),
             tabbed: None,
@@ -162,6 +184,16 @@ impl Model {
     /// The number of rows and columns.
     pub fn size(&self) -> Position {
         Position { row: self.rows.count(), col: self.cols.count() }
+    }
+
+    /// Returns the ranges that are selected beside [`Model::selection`].
+    pub fn more(&self) -> &[Selection] {
+        if self.more.1 == self.selection.active { &self.more.0 } else { &[] }
+    }
+
+    /// Leaves only [`Model::selection`] selected.
+    pub fn forget_more(&mut self) {
+        self.more.0.clear();
     }
 
     /// Width of the row headers, pixels. The largest row number that scrolling can reach fits.

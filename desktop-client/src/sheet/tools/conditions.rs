@@ -7,7 +7,7 @@ use adw::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_sheet::palette::{Shade, palette};
 use rustidocs_sheet::rules::{StoredRule, Test};
-use rustidocs_sheet::{CellRange, Position, Sheet};
+use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 
 use super::icons::swatch;
 use super::menus::color;
@@ -49,16 +49,16 @@ struct Dialog {
 }
 
 /// Returns the rules of a sheet in words.
-pub fn listed(sheet: &Sheet) -> Vec<Listed> {
+pub fn listed(workbook: &Workbook, sheet: &Sheet) -> Vec<Listed> {
     let words = |stored: &StoredRule| Listed {
         id: stored.id.to_string(),
         words: format!(
             "{}: {} {}",
             span(stored.range),
             name(stored.rule.test).to_lowercase(),
-            stored.shown_values(sheet).join(" and ")
+            stored.shown_values(workbook, sheet).join(" and ")
         ),
-        fill: stored.rule.style.fill.clone(),
+        fill: stored.rule.swatch(),
     };
     sheet.rules().iter().map(words).collect()
 }
@@ -199,6 +199,9 @@ fn name(test: Test) -> &'static str {
         Test::Contains => tr("Text contains"),
         Test::Empty => tr("Empty"),
         Test::Duplicate => tr("Duplicate values"),
+        Test::Formula => tr("Formula is true"),
+        Test::Scale => tr("Colour scale"),
+        Test::Bar => tr("Data bars"),
     }
 }
 

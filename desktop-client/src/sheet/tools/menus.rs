@@ -34,6 +34,37 @@ pub(super) fn name(choice: Choice) -> &'static str {
 }
 
 impl Toolbar {
+    /// A list of entries. It scrolls if it is long.
+    pub(super) fn list(&self, entries: impl IntoIterator<Item = (String, ToolEvent)>) -> gtk::ScrolledWindow {
+        let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
+        for (words, event) in entries {
+            let button: gtk::Button = named(&words);
+            button.set_child(Some(&gtk::Label::builder().label(words).xalign(0.0).build()));
+            button.add_css_class("flat");
+            self.choose(&button, event);
+            list.append(&button);
+        }
+        gtk::ScrolledWindow::builder()
+            .child(&list)
+            .hscrollbar_policy(gtk::PolicyType::Never)
+            .propagate_natural_height(true)
+            .max_content_height(420)
+            .build()
+    }
+
+    /// The sizes of letters, and some fonts that most computers have.
+    pub(super) fn fonts(&self) -> gtk::Widget {
+        let entry = |words: &str, change| (words.to_owned(), ToolEvent::Format(change));
+        let sizes = [8, 9, 10, 11, 12, 14, 18, 24, 36]
+            .map(|points: u16| entry(&points.to_string(), StyleChange::Size(Some(2 * points))));
+        let fonts = ["Arial", "Times New Roman", "Georgia", "Courier New"]
+            .map(|name| entry(name, StyleChange::Font(Some(name.to_owned()))));
+        let both = gtk::Box::new(gtk::Orientation::Horizontal, 6);
+        both.append(&self.list(sizes));
+        both.append(&self.list([entry(tr("Usual font"), StyleChange::Font(None))].into_iter().chain(fonts)));
+        both.upcast()
+    }
+
     /// The number formats, with examples.
     pub(super) fn numbers(&self) -> gtk::Widget {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
@@ -195,6 +226,15 @@ impl Toolbar {
             self.position(&grid, (place, 1), &button, shown.vertical == Some(vertical), |is_on| {
                 StyleChange::Vertical((!is_on).then_some(vertical))
             });
+        }
+        let indents = [
+            ("format-indent-less-symbolic", tr("Less indent")),
+            ("format-indent-more-symbolic", tr("More indent")),
+        ];
+        for (place, (sign, name)) in (0..).zip(indents) {
+            let button = toggle(name);
+            button.set_icon_name(sign);
+            self.position(&grid, (place, 2), &button, false, |_| StyleChange::Indent(place == 1));
         }
         grid.upcast()
     }

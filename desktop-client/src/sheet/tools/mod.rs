@@ -15,8 +15,8 @@ use relm4::gtk::prelude::*;
 use rustidocs_calc::view::tools::Tools;
 use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::format::choices::Choice;
-use rustidocs_sheet::style::{Align, Border};
-use rustidocs_sheet::{Locale, StyleChange};
+use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
+use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
 
 use crate::i18n::tr;
 use crate::ui::named::{icon_button, menu_button, named};
@@ -41,6 +41,20 @@ pub enum ToolEvent {
     AskFormat,
     /// Opens the conditional formats.
     Conditions,
+    /// Sorts by the active column, descending if the flag is true.
+    Sort(bool),
+    /// Turns the filter on or off.
+    Filter,
+    /// Freezes what is above and before the active cell, or unfreezes all.
+    Freeze,
+    /// Inserts a chart.
+    Chart,
+    /// Makes a table.
+    Table,
+    /// Asks for the target of a link.
+    AskLink,
+    /// Changes a setting of a sheet.
+    Sheet(SheetId, SheetChange),
 }
 
 /// The toolbar.
@@ -53,6 +67,8 @@ type IsOn = fn(&Tools) -> bool;
 struct Parts {
     root: gtk::ScrolledWindow,
     number: gtk::MenuButton,
+    size: gtk::MenuButton,
+    settings: gtk::MenuButton,
     currency: gtk::Button,
     fewer: gtk::Button,
     more: gtk::Button,
@@ -81,6 +97,7 @@ impl ToolEvent {
         let align = |align| Some(ToolEvent::Format(StyleChange::Align(Some(align))));
         match (key, modifiers.contains(ModifierType::SHIFT_MASK)) {
             (Key::u | Key::U, false) => Some(ToolEvent::Toggle(FontStyle::Underline)),
+            (Key::k | Key::K, false) => Some(ToolEvent::AskLink),
             (Key::backslash, _) => Some(ToolEvent::Format(StyleChange::Clear)),
             (Key::e | Key::E, true) => align(Align::Center),
             (Key::r | Key::R, true) => align(Align::Right),
@@ -148,6 +165,10 @@ impl Toolbar {
         });
         group(&fonts.each_ref().map(|(button, ..)| button.upcast_ref::<gtk::Widget>()));
 
+        let size = menu_button(tr("Font and size"));
+        size.set_label("11");
+        row.append(&size);
+
         let (letters, fill) = (Colored::new(Icon::Letters), Colored::new(Icon::Fill));
         let [color_button, fill_button, borders, position] =
             [tr("Text colour"), tr("Cell colour"), tr("Borders"), tr("Position of the text")]
@@ -169,6 +190,25 @@ impl Toolbar {
         conditions.set_focus_on_click(false);
         conditions.set_child(Some(&icon(Icon::Conditions)));
         row.append(&conditions);
+        let drawn = |sign, name| {
+            let button = icon_button("", name);
+            button.set_child(Some(&icon(sign)));
+            button
+        };
+        let data = [
+            (icon_button("view-sort-ascending-symbolic", tr("Sort from A to Z")), ToolEvent::Sort(false)),
+            (icon_button("view-sort-descending-symbolic", tr("Sort from Z to A")), ToolEvent::Sort(true)),
+            (drawn(Icon::Filter, tr("Filter on or off")), ToolEvent::Filter),
+            (drawn(Icon::Freeze, tr("Freeze up to this cell, or unfreeze")), ToolEvent::Freeze),
+            (drawn(Icon::Chart, tr("Insert a chart")), ToolEvent::Chart),
+            (drawn(Icon::Table, tr("Make a table")), ToolEvent::Table),
+            (icon_button("insert-link-symbolic", tr("Link (Ctrl+K)")), ToolEvent::AskLink),
+        ];
+        data.iter().for_each(|(button, _)| button.set_focus_on_click(false));
+        group(&data.each_ref().map(|(button, _)| button.upcast_ref::<gtk::Widget>()));
+        let settings = menu_button(tr("Settings of the sheet"));
+        settings.set_icon_name("emblem-system-symbolic");
+        row.append(&settings);
 
         // The theme gives a background to buttons without a plain icon. They would look switched on.
         std::iter::successors(row.first_child(), WidgetExt::next_sibling)
@@ -196,6 +236,8 @@ impl Toolbar {
         let toolbar = Toolbar(Rc::new(Parts {
             root,
             number,
+            size,
+            settings,
             currency,
             fewer,
             more,
@@ -207,7 +249,7 @@ impl Toolbar {
             border: RefCell::default(),
             on_event: RefCell::default(),
         }));
-        for (button, event) in clicks {
+        for (button, event) in clicks.into_iter().chain(data) {
             toolbar.connect(&button, move |_| Some(event.clone()));
         }
         toolbar
@@ -229,6 +271,7 @@ impl Toolbar {
         toolbar.menu(&fill_button, |toolbar| {
             toolbar.colors(tr("No colour"), |shade| shade.fill, StyleChange::Fill)
         });
+        toolbar.menu(&toolbar.0.size, Toolbar::fonts);
         toolbar.menu(&borders, Toolbar::borders);
         toolbar.menu(&position, Toolbar::positions);
         toolbar
@@ -244,6 +287,11 @@ impl Toolbar {
         self.0.on_event.replace(Some(Box::new(on_event)));
     }
 
+    /// Lets `entries` make the menu of the sheet's settings each time when it opens.
+    pub fn connect_settings(&self, entries: impl Fn() -> Vec<(String, ToolEvent)> + 'static) {
+        self.menu(&self.0.settings, move |toolbar| toolbar.list(entries()).upcast());
+    }
+
     /// Shows how the active cell looks.
     pub fn show(&self, tools: Tools, locale: Locale) {
         let parts = &self.0;
@@ -251,6 +299,7 @@ impl Toolbar {
             button.set_active(is_on(&tools));
         }
         parts.number.set_label(tools.choice.map_or(tr("Custom"), menus::name));
+        parts.size.set_label(&(f64::from(tools.size.unwrap_or(USUAL_SIZE)) / 2.0).to_string());
         parts.currency.set_label(locale.currency);
         parts.fewer.set_sensitive(tools.fewer.is_some());
         parts.more.set_sensitive(tools.more.is_some());

@@ -17,8 +17,6 @@ use rustidocs_files::prose::Text;
 use rustidocs_files::prose::flow::Flow;
 use strips::{Area, Mark, Setter, Strip};
 
-use crate::i18n::tr;
-
 /// The room around the text: 2 cm.
 const MARGIN: f64 = 57.0;
 
@@ -52,24 +50,7 @@ pub(crate) async fn print(
     flow: Flow,
     pdf: Option<PathBuf>,
 ) -> Result<(), String> {
-    let operation = operation(title, text, flow);
-    let action = match &pdf {
-        Some(path) => {
-            // GTK would only warn about a path that cannot be written.
-            shared::rt::fs::write(path, b"").map_err(|error| error.to_string())?;
-            operation.set_export_filename(path);
-            gtk::PrintOperationAction::Export
-        }
-        None => gtk::PrintOperationAction::PrintDialog,
-    };
-    let ((to_us, outcome), window) = (relm4::channel(), window.clone());
-    // GTK runs a main loop of its own meanwhile. Inside a future, that loop could poll no other.
-    glib::idle_add_local_once(move || drop(to_us.send(operation.run(action, Some(&window)))));
-    match outcome.recv().await {
-        Some(Err(error)) => Err(error.to_string()),
-        Some(Ok(gtk::PrintOperationResult::Error)) | None => Err(tr("Something went wrong.").to_owned()),
-        Some(Ok(_)) => Ok(()),
-    }
+    crate::ui::printing::run(window, operation(title, text, flow), pdf).await
 }
 
 fn operation(title: &str, text: Text, flow: Flow) -> gtk::PrintOperation {

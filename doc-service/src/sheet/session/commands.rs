@@ -1,6 +1,7 @@
 //! Hands the commands of browsers to the editor, and tells them the outcome.
 
 use bytes::Bytes;
+use rustidocs_calc::view::paper::Page;
 use rustidocs_document::people::Author;
 use rustidocs_editor::outcome::ClipboardContent;
 use rustidocs_editor::reference::Scope;
@@ -44,12 +45,16 @@ impl SheetSession {
                 Err(_) if is_restoring => return Ok(()),
                 outcome => outcome?,
             };
-        let Outcome { edit, selection, notices, copied, is_filtered_anew } = outcome;
+        let Outcome { edit, selection, notices, copied, pages, is_filtered_anew } = outcome;
         if let Some(selection) = selection {
             client.stale.select = Some([pair(selection.active), pair(selection.extent)]);
         }
         if let Some(ClipboardContent { text, html }) = copied {
-            client.stale.copied = Some(Forms { n, text, html });
+            client.stale.copied = Some(Forms { n, text, html, pages: Vec::new() });
+        }
+        if let Some(pages) = pages {
+            let pages = pages.iter().map(Page::svg).collect();
+            client.stale.copied = Some(Forms { n, text: String::new(), html: String::new(), pages });
         }
         if is_filtered_anew {
             let own = KeptFilter::all(self.document.workbook(), &client.user.own_filters);

@@ -1,6 +1,6 @@
 //! Makes the next message for a browser.
 
-use rustidocs_sheet::{Position, Sheet};
+use rustidocs_sheet::{Position, Sheet, SheetProperties};
 
 use super::super::people::Present;
 use super::super::search::Search;
@@ -33,9 +33,9 @@ impl SheetSession {
         self.document.set_own_filters(&client.user.own_filters);
         let workbook = self.document.workbook();
         view_update.found = Search::answer(client, workbook, &self.values);
-        if workbook.sheet(&client.sheet).is_none() {
-            // Somebody deleted the shown sheet.
-            client.sheet = workbook.sheets().first()?.id().clone();
+        if !workbook.is_shown(&client.sheet) {
+            // Somebody deleted or hid the shown sheet.
+            client.sheet = workbook.first_shown()?.id().clone();
             client.stale.all();
         }
         let sheet = workbook.sheet(&client.sheet)?;
@@ -45,7 +45,15 @@ impl SheetSession {
         let chars_max = client.view.chars_max();
         let cell = |at| ShownCell::of(workbook, sheet, values, at, chars_max);
         if stale.tabs {
-            let tab = |sheet: &Sheet| Tab { id: sheet.id().to_string(), name: sheet.name().to_owned() };
+            let tab = |sheet: &Sheet| Tab {
+                id: sheet.id().to_string(),
+                name: sheet.name().to_owned(),
+                properties: Some(SheetProperties {
+                    hidden: !workbook.is_shown(sheet.id()),
+                    ..sheet.properties().clone()
+                })
+                .filter(|it| *it != SheetProperties::default()),
+            };
             view_update.sheets = Some(workbook.sheets().iter().map(tab).collect());
             view_update.names = Some(ShownName::all(workbook));
         }
@@ -73,7 +81,7 @@ impl SheetSession {
                     Some(values.tools(workbook.sheet(sheet)?, Position { row: *row, col: *col }))
                 });
         }
-        view_update.rules = stale.rules.then(|| ShownRule::all(sheet));
+        view_update.rules = stale.rules.then(|| ShownRule::all(workbook, sheet));
         if stale.formats {
             view_update.formats = NumberChoice::all(&client.user.context.locale);
         }
@@ -92,7 +100,7 @@ impl SheetSession {
         }
         if stale.charts {
             (view_update.charts, client.stale.charts) =
-                client.pictures.update(sheet, values, &mut self.drawn);
+                client.pictures.update(workbook, sheet, values, &mut self.drawn);
         }
         if stale.people {
             let shown = |present: &Present| ShownPerson {

@@ -23,6 +23,7 @@ const MOVING = new Set<Command['do']>([
   'rename_sheet',
   'name_cells',
   'define_name',
+  'make_table',
   'insert_chart',
 ])
 

@@ -14,39 +14,68 @@ const CONTRAST_MIN = 4.5
 
 const ruler = document.createElement('canvas').getContext('2d')
 
-/** Draws a cell. `room` returns the width for a text that is longer than the cell. */
-export function dress(element: HTMLElement, shown: ShownCell | undefined, width: number, room: () => number): void {
+/** Least size of a number that is made smaller to fit, as a share of its size: see `rendered.rs`. */
+const SHRINK_MAX = 0.7
+
+const FONTS = "system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', sans-serif"
+
+/** Draws a cell. `room` returns the free widths before and after it, for a text that is longer than the cell. */
+export function dress(element: HTMLElement, shown: ShownCell | undefined, width: number, room: () => [number, number]): void {
   if (shown === undefined) {
     if (element.firstChild !== null || element.className !== 'grid-cell') {
       element.replaceChildren()
       element.className = 'grid-cell'
       element.removeAttribute('title')
-      element.style.background = ''
+      paint(element, {})
       colorLetters(element, undefined, undefined)
     }
     return
   }
-  const { text = '', align, number, error, bold, italic, underline, strike, color, fill, vertical, wrap, borders } = shown
+  const { text = '', align, number, error, bold, italic, underline, strike, color, fill, vertical, wrap, borders, link } = shown
+  const { scale = 1, font, indent = 0 } = shown
   const marks = { error, bold, italic, underline, strike, wrap }
   const names = Object.entries(marks)
     .filter(([, is]) => is === true)
     .map(([name]) => `is-${name}`)
   const places = [align, vertical].filter(place => place !== undefined).map(place => `at-${place}`)
   element.className = ['grid-cell', ...places, ...names].join(' ')
-  element.style.background = isColor(fill) ? fill : ''
+  paint(element, shown)
   colorLetters(element, color, fill)
-  const length = lengthOf(text, bold === true)
-  const fits = length <= width - PADDING
-  const shorter = number === true && !fits ? rounded(text, Math.floor((text.length * (width - PADDING)) / length)) : null
+  const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
+  const isCut = number === true && length > inside
+  const shorter = isCut ? rounded(text, Math.floor((text.length * inside) / length)) : null
   // A number that is cut would be another number.
-  const isHidden = number === true && !fits && shorter === null
-  const letters = element.firstElementChild ?? element.appendChild(document.createElement('span'))
-  const content = isHidden ? '#'.repeat(Math.max(1, Math.floor((width - PADDING) / 9))) : (shorter ?? text)
+  const share = isCut && shorter === null ? (inside - 1) / length : 1
+  const isHidden = share < SHRINK_MAX
+  const letters = (element.firstElementChild ?? element.appendChild(document.createElement('span'))) as HTMLElement
+  const content = isHidden ? '#'.repeat(Math.max(1, Math.floor(inside / 9))) : (shorter ?? text)
   if (letters.textContent !== content) letters.textContent = content
-  if (isHidden || shorter !== null) element.title = text
-  else element.removeAttribute('title')
-  ;(letters as HTMLElement).style.width = fits || align !== undefined || wrap === true ? '' : `${room() - PADDING / 2 - 1}px`
+  const title = isHidden || shorter !== null ? text : link
+  if (title === undefined) element.removeAttribute('title')
+  else element.title = title
+  const size = scale * (isHidden ? 1 : share)
+  const runs = length > inside && number !== true && wrap !== true
+  const [before, after] = runs ? room() : [0, 0]
+  const free = align === 'center' ? 2 * Math.min(before, after) : align === 'right' ? before : after
+  Object.assign(letters.style, {
+    maxWidth: runs ? `${inside + free + PADDING / 2 - 1}px` : '',
+    font:
+      size === 1 && font === undefined
+        ? ''
+        : `${italic ? 'italic ' : ''}${bold ? '700 ' : ''}${14 * size}px/1.3 ${fontsOf(font)}`,
+    margin: indent === 0 || align === 'center' ? '' : align === 'right' ? `0 ${indent}px 0 0` : `0 0 0 ${indent}px`,
+  })
   drawLines(element, borders)
+}
+
+/** A name with digits needs quotes, and a kind of font must not have them. */
+const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"$&"') ?? FONTS
+
+/** Draws the colour of a cell, which hides the lines of the grid, and its bar. */
+function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | 'bar'>): void {
+  style.backgroundColor = style.borderColor = isColor(fill) ? fill : ''
+  style.backgroundImage =
+    bar === undefined ? '' : `linear-gradient(90deg, #0000 ${bar.from * 100}%, ${bar.color}b3 0 ${bar.to * 100}%, #0000 0)`
 }
 
 /** Rounds a number with many decimal places, such as the result of a division, to this many letters. `null` if the
@@ -78,10 +107,10 @@ function colorLetters(element: HTMLElement, color: string | undefined, fill: str
 }
 
 /** Length of a text in pixels. A short one is only estimated, unless the length must be exact. */
-export function lengthOf(text: string, isBold: boolean, isExact = false): number {
+export function lengthOf(text: string, isBold: boolean, isExact = false, font?: string): number {
   // Most texts are short, and need no ruler.
   if (ruler === null || (!isExact && text.length * 11 < 40)) return text.length * 9
-  ruler.font = `${isBold ? '700 ' : ''}14px system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', sans-serif`
+  ruler.font = `${isBold ? '700 ' : ''}14px ${fontsOf(font)}`
   return ruler.measureText(text).width
 }
 

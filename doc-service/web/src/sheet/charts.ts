@@ -21,6 +21,10 @@ const SIZE_STEP = 20
 
 const WAYS: Record<string, At> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
 
+/** True for a picture and a text box. They draw no cells, and may be small. */
+const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
+const leastOf = ({ chart }: Drawn): number => (isBare(chart.kind) ? 8 : SIZE_MIN)
+
 interface Handlers {
   /** Sends a command. Returns false if that is not possible. */
   act: (command: Command) => boolean
@@ -116,13 +120,14 @@ export class Charts {
         chart: {
           at: [row, col],
           size: [width, height],
+          offset: [across, down],
         },
         element,
       },
     ] of this.drawn) {
       if (id === this.held) continue
       const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
-      element.style.transform = `translate(${left}px, ${top}px)`
+      element.style.transform = `translate(${left + across}px, ${top + down}px)`
       element.style.width = `${width}px`
       element.style.height = `${height}px`
     }
@@ -131,13 +136,16 @@ export class Charts {
   /** Entries for the menu of the cells. */
   items(): MenuItem[] {
     const [first] = this.drawn.values()
-    const insert = (): void => {
-      this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: this.model.view.sheet, range: this.model.range() })
-    }
     return [
-      ...(this.canWrite ? [{ label: messages.chart.insert, run: insert }] : []),
+      ...(this.canWrite ? [{ label: messages.chart.insert, run: () => this.insert() }] : []),
       ...(first === undefined ? [] : [{ label: messages.chart.go, run: () => first.element.focus() }]),
     ]
+  }
+
+  /** Inserts a chart of the selected cells. */
+  insert(): void {
+    const { model } = this
+    this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: model.view.sheet, range: model.range(), more: model.moreRanges() })
   }
 
   private make(chart: ShownChart): Drawn {
@@ -183,7 +191,9 @@ export class Charts {
 
   private show({ chart, element, picture, problem }: Drawn): void {
     const { kind, caption, series, svg } = chart
-    setAttribute(element, 'aria-label', messages.chart.described(caption, messages.chart.kinds[kind], series))
+    const name = messages.chart.kinds[kind]
+    element.classList.toggle('is-bare', isBare(kind))
+    setAttribute(element, 'aria-label', isBare(kind) ? `${name} ${caption}` : messages.chart.described(caption, name, series))
     if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
     const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
     say(problem, [chart.title, reason].filter(Boolean).join(': '))
@@ -226,14 +236,17 @@ export class Charts {
     const { rows, cols } = this.model
     const at: At = [Math.min(Math.max(0, to[0]), rows.count - 1), Math.min(Math.max(0, to[1]), cols.count - 1)]
     if (String(at) !== String(drawn.chart.at)) this.change(id, { at: this.model.name(at) })
-    drawn.chart = { ...drawn.chart, at }
+    drawn.chart = { ...drawn.chart, at, offset: String(at) === String(drawn.chart.at) ? drawn.chart.offset : [0, 0] }
     this.place()
   }
 
   private resize(id: string, width: number, height: number): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
-    const size = [width, height].map(pixels => Math.round(Math.min(SIZE_MAX, Math.max(SIZE_MIN, pixels)))) as [number, number]
+    const size = [width, height].map(pixels => Math.round(Math.min(SIZE_MAX, Math.max(leastOf(drawn), pixels)))) as [
+      number,
+      number,
+    ]
     if (String(size) !== String(drawn.chart.size)) this.change(id, { size })
     drawn.chart = { ...drawn.chart, size }
     this.place()
@@ -255,15 +268,16 @@ export class Charts {
       },
     } = drawn
     const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
+    const [across, down] = drawn.chart.offset
     const way = (event: PointerEvent): At => [event.clientX - start.clientX, event.clientY - start.clientY]
     const move = (event: PointerEvent): void => {
       const [x, y] = way(event)
       if (this.held === null && Math.abs(x) + Math.abs(y) < DRAG_MIN) return
       this.held = id
       if (isCorner) {
-        element.style.width = `${Math.max(SIZE_MIN, width + x)}px`
-        element.style.height = `${Math.max(SIZE_MIN, height + y)}px`
-      } else element.style.transform = `translate(${left + x}px, ${top + y}px)`
+        element.style.width = `${Math.max(leastOf(drawn), width + x)}px`
+        element.style.height = `${Math.max(leastOf(drawn), height + y)}px`
+      } else element.style.transform = `translate(${left + across + x}px, ${top + down + y}px)`
     }
     const stop = (event: PointerEvent): void => {
       removeEventListener('pointermove', move)
@@ -275,7 +289,7 @@ export class Charts {
       const [x, y] = way(event)
       if (isCorner) return this.resize(id, width + x, height + y)
       const { rows, cols } = this.model
-      this.move(id, [nearest(rows, rows.offset(row) + y), nearest(cols, cols.offset(col) + x)])
+      this.move(id, [nearest(rows, rows.offset(row) + down + y), nearest(cols, cols.offset(col) + across + x)])
     }
     addEventListener('pointermove', move)
     addEventListener('pointerup', stop)
@@ -320,6 +334,15 @@ export class Charts {
   private edit(id: string): void {
     const chart = this.drawn.get(id)?.chart
     if (chart === undefined || !this.canWrite) return
+    if (isBare(chart.kind)) {
+      const words = h('textarea', { rows: 6, autofocus: true }, chart.title)
+      const run = async (): Promise<void> => this.change(id, { title: words.value })
+      openDialog(messages.chart.kinds[chart.kind], [h('label', { class: 'field' }, messages.chart.title, words)], {
+        label: messages.grid.apply,
+        run,
+      })
+      return
+    }
     const text = (label: string, value: string): [HTMLElement, HTMLInputElement] => {
       const input = h('input', { type: 'text', value, autocomplete: 'off', maxlength: 200 })
       return [h('label', { class: 'field' }, label, input), input]
@@ -328,9 +351,9 @@ export class Charts {
       const input = h('input', { type: 'checkbox', checked: isOn })
       return [h('label', { class: 'check' }, input, label), input]
     }
-    const kinds = Object.entries(messages.chart.kinds).map(([kind, label]) =>
-      h('option', { value: kind, selected: kind === chart.kind }, label),
-    )
+    const kinds = Object.entries(messages.chart.kinds)
+      .filter(([kind]) => !isBare(kind))
+      .map(([kind, label]) => h('option', { value: kind, selected: kind === chart.kind }, label))
     const kind = h('select', { autofocus: true }, ...kinds)
     const cells = chart.range === undefined ? '' : rangeName(chart.range)
     const [titleField, title] = text(messages.chart.title, chart.title)
@@ -338,8 +361,10 @@ export class Charts {
     const [rowField, row] = check(messages.chart.headerRow, chart.layout.header_row)
     const [colField, col] = check(messages.chart.headerCol, chart.layout.header_col)
     const [seriesField, series] = check(messages.chart.seriesInRows, chart.layout.series_in_rows)
+    const [stackedField, stacked] = check(messages.chart.stacked, chart.stacking !== 'none')
     const run = async (): Promise<void> => {
       const change: ChartChange = {}
+      if (stacked.checked !== (chart.stacking !== 'none')) change.stacking = stacked.checked ? 'stacked' : 'none'
       const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
       if (kind.value !== chart.kind) change.kind = kind.value as ChartKind
       if (title.value.trim() !== chart.title) change.title = title.value.trim()
@@ -349,7 +374,15 @@ export class Charts {
     }
     const dialog = openDialog(
       messages.chart.edit,
-      [h('label', { class: 'field' }, messages.chart.kind, kind), titleField, cellsField, rowField, colField, seriesField],
+      [
+        h('label', { class: 'field' }, messages.chart.kind, kind),
+        titleField,
+        cellsField,
+        rowField,
+        colField,
+        seriesField,
+        stackedField,
+      ],
       { label: messages.grid.apply, run },
     )
     dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())

@@ -1,14 +1,15 @@
 // Copies, pastes and prints cells. Only the service can make their forms.
 
 import { messages } from '../messages'
-import { fill, h, say } from '../ui/dom'
+import { h, say } from '../ui/dom'
 import { hold } from '../ui/type-ahead'
 import type { Answers } from './answers'
-import { type Forms, withPlainLineEnds, writeForms } from './clipboard'
+import { withPlainLineEnds, writeForms } from './clipboard'
 import { shortcut } from './menu'
 import { type Model, rectangle } from './model'
-import { tableOf } from './paper'
-import type { Command, Question, Range, Update } from './requests'
+import { printPages } from './paper'
+import type { Forms } from './protocol'
+import type { Command, Question, Update } from './requests'
 
 interface Page {
   model: Model
@@ -37,7 +38,7 @@ export class Copying {
   copy(cut: boolean): void {
     const { model } = this.page
     const { top, bottom, left, right } = rectangle(model.selection)
-    const [forms, release] = [this.formsOf(model.range(), cut, false), hold()]
+    const [forms, release] = [this.formsOf({ do: 'copy', sheet: this.page.model.view.sheet, range: model.range(), cut }), hold()]
     const written = async (): Promise<void> => {
       try {
         await writeForms(forms)
@@ -66,26 +67,14 @@ export class Copying {
   }
 
   async print(): Promise<void> {
-    const { rows, cols } = this.page.model
-    const forms = await this.formsOf(
-      [
-        [0, 0],
-        [rows.count - 1, cols.count - 1],
-      ],
-      false,
-      true,
-    ).catch(() => null)
-    if (forms === null) return
-    const hint = this.paper.textContent
-    fill(this.paper, tableOf(forms.html))
-    print()
-    fill(this.paper, hint)
+    const forms = await this.formsOf({ do: 'print', sheet: this.page.model.view.sheet }).catch(() => null)
+    if (forms?.pages !== undefined) await printPages(this.paper, forms.pages)
   }
 
-  private async formsOf(range: Range, cut: boolean, print: boolean): Promise<Forms> {
-    const { model, answers, ask } = this.page
+  private async formsOf(question: Question): Promise<Forms> {
+    const { answers, ask } = this.page
     this.answer = undefined
-    ask({ do: 'copy', sheet: model.view.sheet, range, cut, print })
+    ask(question)
     if (!(await answers.all())) this.page.say(messages.grid.notOffline)
     if (this.answer === undefined) throw new Error('the service has not copied')
     return this.answer

@@ -11,13 +11,18 @@ export interface FormulaFunction {
   result: string
 }
 
-/** All functions, the short names first: they are the common ones. */
-export const FUNCTIONS: FormulaFunction[] = table
+const rows = table
   .trim()
   .split('\n')
-  .map(line => {
-    const [name = '', ...rest] = line.split('\t')
+  .map(line => line.split('\t'))
+
+/** The common functions come first, and among them the short names. */
+const rank = ([name = '', ...rest]: string[]): number => name.length + (rest.at(-1)?.includes('common') ? 0 : 100)
+
+/** All functions. */
+export const FUNCTIONS: FormulaFunction[] = rows
+  .sort((one, other) => rank(one) - rank(other))
+  .map(([name = '', ...rest]) => {
     const [parameters = '', result = ''] = locale.startsWith('es') ? rest.slice(2) : rest
     return { name, parameters: parameters === '' ? [] : parameters.split(', '), result }
   })
-  .sort((one, other) => one.name.length - other.name.length)

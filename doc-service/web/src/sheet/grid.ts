@@ -284,6 +284,7 @@ export class Grid {
 
   private drawNow(): void {
     if (this.model.view.sheet !== '') this.opening.remove()
+    this.element.classList.toggle('hides-grid', this.model.properties?.hides_grid === true)
     const hadFocus = this.hasFocus
     const seen = this.visible()
     this.spanTo([seen.bottom, seen.right])
@@ -398,6 +399,8 @@ export class Grid {
       const width = isFirst ? cols.offset(merged.right + 1) - cols.offset(col) : cols.size(col)
       setAttribute(cell, 'data-frozen', col < fixed.cols)
       setAttribute(cell, 'aria-haspopup', filter?.row === at && col >= filter.cols[0] && col <= filter.cols[1] ? 'dialog' : null)
+      // A frozen cell would cover the text that runs over it.
+      cell.style.zIndex = col < fixed.cols && (this.model.cell(at, col)?.text ?? '') === '' ? '2' : ''
       cell.hidden = width === 0 || (merged !== undefined && !isFirst)
       cell.style.left = `${this.side + cols.offset(col)}px`
       cell.style.width = `${width}px`
@@ -409,12 +412,19 @@ export class Grid {
   }
 
   /** Width for a text that is longer than its cell: up to the next cell with content. */
-  private room(row: number, col: number): number {
-    let next = col + 1
+  private room(row: number, col: number): [number, number] {
     const { model, drawn } = this
-    const isEmpty = (col: number): boolean => (model.cell(row, col)?.text ?? '') === ''
-    while (next <= drawn.right && isEmpty(next) && model.merges.at([row, next]) === undefined) next++
-    return this.model.cols.offset(next) - this.model.cols.offset(col)
+    const isFree = (col: number): boolean =>
+      (model.cell(row, col)?.text ?? '') === '' && model.merges.at([row, col]) === undefined
+    // A text in a frozen column ends with the frozen ones, because the others scroll.
+    const [first, last] = col < this.fixed.cols ? [0, this.fixed.cols - 1] : [drawn.left, drawn.right]
+    let [start, end] = [col, col + 1]
+    while (start > first && isFree(start - 1)) start--
+    while (end <= last && isFree(end)) end++
+    const { cols } = model
+    return model.merges.at([row, col]) === undefined
+      ? [cols.offset(col) - cols.offset(start), cols.offset(end) - cols.offset(col + 1)]
+      : [0, 0]
   }
 
   private drawHead(): void {

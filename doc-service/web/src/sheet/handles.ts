@@ -56,7 +56,7 @@ function show(grid: Grid, model: Model, preview: Model['preview']): void {
   grid.drawSelection()
 }
 
-function dragHandle(grid: Grid, model: Model, drag: Drag, on: LineHandlers): void {
+export function dragHandle(grid: Grid, model: Model, drag: Drag, on: LineHandlers): void {
   let into: [At, At] | null = null
   drag(
     event => {

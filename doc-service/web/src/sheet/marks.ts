@@ -75,6 +75,11 @@ class Layer {
         this.place(update, rectangle(cells))
         return update
       }),
+      ...model.more.map(other => {
+        const area = h('div', { class: 'grid-area' })
+        this.place(area, whole(other))
+        return area
+      }),
     )
     const isSingle = String(selection.active) === String(selection.extent)
     this.place(this.range, whole(selection))

@@ -57,6 +57,8 @@ export class Model {
   /** The colour of the person at this page, as the others see it. */
   color: string | null = null
   selection: Selection = { active: [0, 0], extent: [0, 0] }
+  /** The ranges that were selected with Ctrl before it. */
+  more: Selection[] = []
   merges = new Merges()
   rules: ShownRule[] = []
   /** The cells to which the open formula refers. */
@@ -116,8 +118,19 @@ export class Model {
 
   /** Selects cells. The service has not told about them yet. */
   select(selection: Selection): void {
+    if (String(selection.active) !== String(this.selection.active)) this.more = []
     this.selection = this.shown(selection)
     this.content = undefined
+  }
+
+  /** The settings of the shown sheet, unless they are the usual ones. */
+  get properties(): Tab['properties'] {
+    return this.tabs.find(({ id }) => id === this.view.sheet)?.properties
+  }
+
+  /** The names of the ranges that are selected beside the last one. */
+  moreRanges(): Range[] {
+    return this.more.map(({ active, extent }) => [this.name(active), this.name(extent)])
   }
 
   /** What the service said about the active cell, if it is still that one. */

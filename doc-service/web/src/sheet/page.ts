@@ -29,15 +29,19 @@ import { cellName, rangeName } from './names'
 import { follow } from './pointer'
 import type { Axis, ShownNotice } from './protocol'
 import { cycleAbsolute, References } from './references'
-import type { At, Command, Question, Restyle, Update } from './requests'
+import type { At, Command, Question, Range, Restyle, Update } from './requests'
 import { openRules } from './rules'
+import { now, settingsOf } from './settings'
 import { showPeople, summarize } from './status'
 import { Tables } from './tables'
 import { Tabs } from './tabs'
-import { Tools } from './tools'
+import { type DataTool, Tools } from './tools'
 
 /** Rows and columns that the service tells about, beyond the visible ones. */
 const MARGIN = { rows: 40, cols: 8 }
+
+/** Most ranges that are selected beside the last one. */
+const RANGES_MAX = 30
 
 /** An open sheet. */
 export class SheetPage {
@@ -83,6 +87,8 @@ export class SheetPage {
   private readonly tools = new Tools({
     restyle: change => this.restyle(change),
     conditions: () => inTurn(() => this.openRules()),
+    data: what => inTurn(() => this.useData(what)),
+    settings: () => settingsOf(this.model, command => this.act(command)),
     focus: () => this.focus(),
     whenKnown: run =>
       this.whenKnown(() => {
@@ -207,7 +213,8 @@ export class SheetPage {
     this.stops = [
       session.onPerson(() => this.tellPerson()),
       follow(this.grid, this.model, {
-        select: (selection, isPointing) => inTurn(() => this.pick(selection, isPointing)),
+        select: (selection, isPointing, adds) => inTurn(() => this.pick(selection, isPointing, adds)),
+        follow: link => this.follow(link),
         awaitsCells: () => this.editor.awaitsCells,
         edit: () => inTurn(() => this.edit(null)),
         menu: (x, y) => inTurn(() => this.openMenu(x, y)),
@@ -320,7 +327,7 @@ export class SheetPage {
   /** After a pause, leaves out what comes before the awaited sheet. */
   private withoutOtherSheets(update: Update): Update {
     if (this.awaited === null) return update
-    if (update.sheets?.some(({ id }) => id === this.awaited) === false) this.awaited = null
+    if (update.sheets?.some(({ id, properties }) => id === this.awaited && !properties?.hidden) === false) this.awaited = null
     if (update.view?.sheet === this.awaited) this.awaited = null
     if (this.awaited === null) return update
     const {
@@ -342,6 +349,7 @@ export class SheetPage {
   /** Another sheet is shown, because the person chose it or somebody deleted the last one. */
   private turned(before: string): void {
     this.asked = null
+    this.model.more = []
     if (before === '') return this.arrived()
     const home = this.editor.isEditing && this.editor.cell?.sheet === this.model.view.sheet ? this.editor.cell.at : undefined
     const active: At = home ?? [0, 0]
@@ -486,7 +494,7 @@ export class SheetPage {
   }
 
   /** Selects cells, or puts them into the formula that is being typed. */
-  private pick(selection: Selection, isPointing: boolean): void {
+  private pick(selection: Selection, isPointing: boolean, adds?: boolean): void {
     if (isPointing) {
       selection = this.model.shown(selection)
       const { view, tabs } = this.model
@@ -496,6 +504,9 @@ export class SheetPage {
       return this.grid.reveal(selection.extent)
     }
     this.editor.enter()
+    const more = adds === undefined ? this.model.more : adds ? [...this.model.more, this.model.selection].slice(-RANGES_MAX) : []
+    this.model.select(selection)
+    this.model.more = more
     this.select(selection, false)
     this.grid.focus()
   }
@@ -581,7 +592,7 @@ export class SheetPage {
       const { active, extent } = this.model.selection
       if (change.do === 'merge' && String(active) === String(extent)) return this.say(messages.formatting.mergeHint)
       this.editor.enter()
-      this.act({ ...change, sheet: this.model.view.sheet, range: this.model.range() })
+      for (const range of this.ranges()) this.act({ ...change, sheet: this.model.view.sheet, range })
     })
   }
 
@@ -608,7 +619,28 @@ export class SheetPage {
   }
 
   private clear(): void {
-    this.act({ do: 'clear', sheet: this.model.view.sheet, range: this.model.range() })
+    for (const range of this.ranges()) this.act({ do: 'clear', sheet: this.model.view.sheet, range })
+  }
+
+  private ranges(): Range[] {
+    return [...this.model.moreRanges(), this.model.range()]
+  }
+
+  private useData(what: DataTool): void {
+    const [{ sheet }, range] = [this.model.view, this.model.range()]
+    this.editor.enter()
+    this.focus()
+    if (what === 'chart') this.charts.insert()
+    else if (what === 'filter') this.tables.toggleFilter()
+    else if (what === 'table') this.act({ do: 'make_table', sheet, range })
+    else if (what === 'freeze') this.act({ do: 'freeze_panes', sheet, at: range[0] })
+    else this.tables.sort(what === 'sortDown')
+  }
+
+  /** Opens a web address, or goes to a cell. */
+  private follow(link: string): void {
+    if (link.startsWith('#')) this.ask({ do: 'go', name: link.slice(1) })
+    else open(link, '_blank', 'noopener,noreferrer')
   }
 
   private items(): MenuItem[] {
@@ -636,7 +668,14 @@ export class SheetPage {
         }),
     })
     const comment = this.session.role === 'read' ? [] : [{ label: messages.comments.onCell, run: () => review.begin() }]
-    return grouped(items, [...this.tables.items(), ...this.charts.items()], [...comment, ...this.cellTools.items()]).map(onCells)
+    const link = this.model.cell(...this.model.selection.active)?.link
+    const links: MenuItem[] = link === undefined ? [] : [{ label: messages.formatting.openLink, run: () => this.follow(link) }]
+    if (link !== undefined && this.canWrite) {
+      links.push({ label: messages.formatting.removeLink, run: () => this.restyle({ do: 'format', change: { link: null } }) })
+    }
+    return grouped(links, items, [...this.tables.items(), ...this.charts.items()], [...comment, ...this.cellTools.items()]).map(
+      onCells,
+    )
   }
 
   private openMenu(x: number, y: number): void {
@@ -729,6 +768,10 @@ export class SheetPage {
       case 'y':
         this.act({ do: 'redo' })
         break
+      case ';':
+      case ':':
+        this.act({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
+        break
       case 'd':
         this.lines('fill', 'rows')
         break
@@ -753,8 +796,9 @@ export class SheetPage {
         break
       case 'pageup':
       case 'pagedown': {
-        const at = model.tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
-        if (model.tabs[at] !== undefined) this.show(model.tabs[at].id)
+        const tabs = model.tabs.filter(({ properties }) => !properties?.hidden)
+        const at = tabs.findIndex(({ id }) => id === model.view.sheet) + (key === 'pageup' ? -1 : 1)
+        if (tabs[at] !== undefined) this.show(tabs[at].id)
         break
       }
       default:

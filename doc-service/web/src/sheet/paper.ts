@@ -1,32 +1,18 @@
-// The whole sheet for the printer. The grid has only the visible cells.
+// The pages for the printer. The service draws them, as the window does.
 
 import { h } from '../ui/dom'
 
-/** Makes a table from the HTML of copied cells. Only texts and looks are taken from it. */
-export function tableOf(html: string): HTMLTableElement {
-  const table = h('table')
-  for (const row of new DOMParser().parseFromString(html, 'text/html').querySelectorAll('tr')) {
-    table.append(
-      h(
-        'tr',
-        {},
-        ...[...row.cells].map(cell => {
-          // biome-ignore lint/performance/useDomNodeTextContent: what is printed is the text as it is shown
-          const element = h('td', {}, cell.innerText)
-          const { style } = element
-          style.textAlign = cell.align || (cell.hasAttribute('sdval') ? 'right' : '')
-          style.backgroundColor = cell.bgColor
-          style.color = cell.querySelector('font')?.color ?? ''
-          if (cell.querySelector('b') !== null) style.fontWeight = '700'
-          if (cell.querySelector('i') !== null) style.fontStyle = 'italic'
-          style.textDecoration = ['u', 's']
-            .filter(tag => cell.querySelector(tag) !== null)
-            .map(tag => (tag === 'u' ? 'underline' : 'line-through'))
-            .join(' ')
-          return element
-        }),
-      ),
-    )
-  }
-  return table
+/** Shows SVG pages in an element while the browser prints. */
+export async function printPages(paper: HTMLElement, pages: string[]): Promise<void> {
+  const [, width, height] = /width="(\w+)" height="(\w+)"/.exec(pages[0] ?? '') ?? []
+  const pictures = pages.map(svg => h('img', { alt: '', src: URL.createObjectURL(new Blob([svg], { type: 'image/svg+xml' })) }))
+  await Promise.allSettled(pictures.map(picture => picture.decode()))
+  const [size, hint] = [new CSSStyleSheet(), [...paper.childNodes]]
+  size.replaceSync(`@page { size: ${width} ${height}; margin: 0; }`)
+  document.adoptedStyleSheets.push(size)
+  paper.replaceChildren(...pictures)
+  print()
+  paper.replaceChildren(...hint)
+  document.adoptedStyleSheets.pop()
+  for (const { src } of pictures) URL.revokeObjectURL(src)
 }

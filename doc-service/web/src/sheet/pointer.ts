@@ -1,14 +1,17 @@
-// Mouse and fingers in the grid. A finger scrolls, selects with a tap, and edits with two.
+// Mouse and fingers in the grid. A finger scrolls, selects with a tap, and edits with two. From the active cell it
+// drags a range, and it pulls the fill handle.
 
 import { type Grid, type Part, wholeLines } from './grid'
-import { type LineHandlers, takeHandle } from './handles'
+import { dragHandle, type LineHandlers, takeHandle } from './handles'
 import type { Model, Selection } from './model'
 import type { Axis } from './protocol'
 import type { At } from './requests'
 
 interface Handlers {
-  /** Cells were picked. With `isPointing`, they go into the formula that is being typed. */
-  select: (selection: Selection, isPointing: boolean) => void
+  /** Cells were picked. With `isPointing`, they go into the formula that is being typed. With `adds`, those
+   *  before them stay selected. */
+  select: (selection: Selection, isPointing: boolean, adds?: boolean) => void
+  follow: (link: string) => void
   awaitsCells: () => boolean
   edit: () => void
   menu: (x: number, y: number) => void
@@ -74,7 +77,8 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
   const isField = (event: Event): boolean => event.target instanceof HTMLTextAreaElement
 
   const pressed = (event: PointerEvent): void => {
-    if (isField(event) || event.pointerType === 'touch' || event.button > 2) return
+    if (isField(event) || event.button > 2) return
+    if (event.pointerType === 'touch') return touched(event)
     const place = element.getBoundingClientRect()
     // The scroll bars belong to the browser.
     if (event.clientX > place.left + element.clientWidth || event.clientY > place.top + element.clientHeight) return
@@ -84,14 +88,28 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     if ((part.kind === 'rows' || part.kind === 'cols') && part.isEdge) return resize(part.kind, part.at, event)
     if (!isPointing && takeHandle(grid, model, part, event, drag, on.lines, picked => on.select(picked, false))) return
     if (event.button === 2 && isInside(part, model)) return
-    let selection = selectionOf(part, event.shiftKey && !isPointing ? model.selection : null)
+    const selection = selectionOf(part, event.shiftKey && !isPointing ? model.selection : null)
     if (selection === null) return
-    on.select(selection, isPointing)
+    const adds = (event.ctrlKey || event.metaKey) && !isPointing
+    const link = adds && part.kind === 'cell' ? model.cell(...part.at)?.link : undefined
+    if (link !== undefined) return on.follow(link)
+    on.select(selection, isPointing, event.shiftKey ? undefined : adds)
+    extend(part, selection, isPointing)
+  }
+
+  const touched = ({ target }: PointerEvent): void => {
+    const { active } = model.selection
+    if (!(target instanceof Element) || on.awaitsCells()) return
+    if (target.matches('.grid-handle')) dragHandle(grid, model, drag, on.lines)
+    else if (target.matches('.grid-active')) extend({ kind: 'cell', at: active }, { active, extent: active }, false)
+  }
+
+  const extend = (part: Part, first: Selection, isPointing: boolean): void => {
+    let selection = first
     drag(later => {
       const next = grid.partAt(later.clientX, later.clientY)
-      const extended = next.kind === part.kind && selection !== null ? selectionOf(next, selection) : null
-      if (extended === null || String([extended.active, extended.extent]) === String([selection!.active, selection!.extent]))
-        return
+      const extended = next.kind === part.kind ? selectionOf(next, selection) : null
+      if (extended === null || String([extended.active, extended.extent]) === String([selection.active, selection.extent])) return
       selection = extended
       on.select(extended, isPointing)
       if (next.kind === 'cell') grid.reveal(next.at)

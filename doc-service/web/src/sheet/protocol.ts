@@ -6,6 +6,8 @@ export type Axis = "rows" | "cols";
 
 export type AxisSizes = { count: number, usual: number, runs: Array<[number, number, number]>, };
 
+export type Bar = { from: number, to: number, color: string, };
+
 export type Border = { k: BorderLine, c?: string, };
 
 export type BorderLine = "thin" | "medium" | "thick" | "dashed" | "dotted" | "double";
@@ -18,7 +20,7 @@ export type CellRef = [Index, Index] | string;
 
 export type CellValue = null | boolean | number | string;
 
-export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter";
+export type ChartKind = "line" | "column" | "bar" | "pie" | "scatter" | "area" | "picture" | "text";
 
 export type Choice = "general" | "number" | "currency" | "accounting" | "percent" | "date" | "time" | "date_time" | "duration" | "text";
 
@@ -52,12 +54,16 @@ export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: 
   | { "do": "add_sheet" }
   | { "do": "rename_sheet", name: string, }
   | { "do": "delete_sheet" }
-  | { "do": "insert_chart", range: RangeRef, }
-  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], }
+  | { "do": "change_sheet", change: SheetChange, }
+  | { "do": "make_table", range: RangeRef, }
+  | { "do": "freeze_panes", at: CellRef, }
+  | { "do": "print" }
+  | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, }
+  | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], stacking?: Stacking, }
   | { "do": "delete_chart", chart: string, }
   | { "do": "undo" }
   | { "do": "redo" }
-  | { "do": "copy", range: RangeRef, cut: boolean, print: boolean, }
+  | { "do": "copy", range: RangeRef, cut: boolean, }
   | { "do": "paste", range: RangeRef, text: string, html?: string, }
   | { "do": "table" } & TableOperation);
 
@@ -76,7 +82,7 @@ export type FilterChoices = { col: number, values: Array<[string, string, boolea
 
 export type FollowedDraft = { sent: string, sent_in: number | null, text: string, marks: Array<number>, layout_id: number, };
 
-export type Forms = { n: number, text: string, html: string, };
+export type Forms = { n: number, text: string, html: string, pages?: Array<string>, };
 
 export type Index = string | number;
 
@@ -86,13 +92,23 @@ export type NumberChoice = { choice: Choice, code?: string, example: string, };
 
 export type OutlineChange = "group" | "ungroup" | "collapse" | "expand";
 
+export type PageSetup = { landscape: boolean, paper: number, fit: [number, number] | null, scale: number | null, margins: [number, number, number, number] | null, };
+
 export type Progress = { done: number, saved: number, write: boolean, undo: boolean, redo: boolean, online: boolean, };
 
 export type RangeRef = [CellRef, CellRef] | string;
 
-export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, };
+export type SheetChange = { "hidden": boolean }
+  | { "tab_color": string | null }
+  | { "hides_grid": boolean }
+  | { "iterates": boolean }
+  | { "page": PageSetup };
 
-export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
+export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
+
+export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: Bar, };
+
+export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
 
 export type ShownFilter = { row: number, cols: [number, number], set: Array<number>, shown: number, all: number, own: boolean, };
 
@@ -112,9 +128,11 @@ export type Sizes = { rows: AxisSizes, cols: AxisSizes, };
 
 export type SortBy = { col: Index, down: boolean, };
 
+export type Stacking = "none" | "stacked" | "percent";
+
 export type StoredFilter = { header: string, cols: [string, string], conditions: Array<[string, Condition]>, };
 
-export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, l?: Borders, };
+export type Style = { b?: boolean, i?: boolean, u?: boolean, s?: boolean, c?: string, g?: string, a?: Align, n?: string, v?: VerticalAlign, w?: boolean, l?: Borders, z?: number, f?: string, d?: number, h?: string, };
 
 export type StyleChange = { "color": string | null }
   | { "fill": string | null }
@@ -122,11 +140,15 @@ export type StyleChange = { "color": string | null }
   | { "vertical": VerticalAlign | null }
   | { "wrap": boolean }
   | { "number": string | null }
-  | { "borders": [Sides, Border | null] } | "clear";
+  | { "borders": [Sides, Border | null] }
+  | { "size": number | null }
+  | { "font": string | null }
+  | { "indent": boolean }
+  | { "link": string | null } | "clear";
 
 export type Summary = { sum: string, average: string, count: number, };
 
-export type Tab = { id: string, name: string, };
+export type Tab = { properties?: SheetProperties, id: string, name: string, };
 
 export type TableOperation = { "what": "sort", range: RangeRef, by: Array<SortBy>, header?: boolean, }
   | { "what": "filter", range: RangeRef, }
@@ -145,9 +167,9 @@ export type TableQuery = { "what": "columns", sheet: string, range: RangeRef, }
   | { "what": "choices", sheet: string, col: Index, }
   | { "what": "longest", sheet: string, col: Index, last?: Index, };
 
-export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate";
+export type Test = "greater" | "atleast" | "less" | "atmost" | "between" | "equal" | "other" | "contains" | "empty" | "duplicate" | "formula" | "scale" | "bar";
 
-export type Tools = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, };
+export type Tools = { bold: boolean, italic: boolean, underline: boolean, strike: boolean, color: string | null, fill: string | null, align: Align | null, vertical: VerticalAlign | null, wrap: boolean, merged: boolean, format: string | null, choice: Choice | null, fewer: string | null, more: string | null, size: number | null, font: string | null, link: string | null, };
 
 export type TypedCondition = { "values": Array<string> }
   | { "except": Array<string> }

@@ -29,7 +29,9 @@ export type ChartChange = Omit<Extract<protocol.Command, { do: 'change_chart' }>
 export type Query = Omit<Extract<protocol.ViewRequest, { do: 'find' }>, 'do' | 'back' | 'here'>
 
 /** A request that changes nothing in the document. Copying and one's own filter need no right to write. */
-export type Question = (protocol.ViewRequest | Extract<protocol.Command, { do: 'copy' | 'table' }>) & { layout_id?: number }
+export type Question = (protocol.ViewRequest | Extract<protocol.Command, { do: 'copy' | 'print' | 'table' }>) & {
+  layout_id?: number
+}
 
 /** A message of the service. It has only what has changed. */
 export type Update = protocol.ViewUpdate & Partial<protocol.Progress>

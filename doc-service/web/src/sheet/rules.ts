@@ -25,6 +25,9 @@ const TESTS: Array<[Test, number]> = [
   ['contains', 1],
   ['empty', 0],
   ['duplicate', 0],
+  ['formula', 1],
+  ['scale', 0],
+  ['bar', 0],
 ]
 
 /** Opens the dialog for these cells. */

@@ -10,6 +10,8 @@ import type { Summary } from './protocol'
 /** Sums up the selected cells, or explains the error of a single one. */
 export function summarize(session: Session, model: Model, summary?: Summary): void {
   const { top, bottom, left, right } = rectangle(model.selection)
+  // It would be the sum of only the last range.
+  if (model.more.length > 0) return session.report({ summary: '' })
   if (top === bottom && left === right) {
     const { error, text = '' } = model.cell(top, left) ?? {}
     return session.report({ summary: error === true ? explained(text) : '' })

@@ -193,7 +193,7 @@ export class Tables implements LineHandlers {
     this.send({ what: 'freeze', axis, count: (axis === 'rows' ? bottom : right) + 1 })
   }
 
-  private sort(down: boolean): void {
+  sort(down: boolean): void {
     const range = this.model.range()
     this.send({ what: 'sort', range, by: [{ col: range[0][1], down }] })
   }
@@ -207,7 +207,7 @@ export class Tables implements LineHandlers {
     this.on.ask({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
   }
 
-  private toggleFilter(): void {
+  toggleFilter(): void {
     this.change({ do: 'table', sheet: this.model.view.sheet, what: 'filter', range: this.model.range() })
   }
 

@@ -27,7 +27,9 @@ export class Tabs {
     if (state === this.shown) return
     this.shown = state
     const hadFocus = this.element.contains(document.activeElement)
-    const buttons = tabs.map(tab => this.button(tab, tab.id === current, canWrite, tabs.length > 1))
+    const buttons = tabs
+      .filter(tab => tab.properties?.hidden !== true)
+      .map(tab => this.button(tab, tab.id === current, canWrite, tabs.length > 1))
     const list = h('div', { class: 'tab-list', role: 'tablist', 'aria-label': messages.grid.sheets }, ...buttons)
     const add = h(
       'button',
@@ -81,6 +83,7 @@ export class Tabs {
       },
       tab.name,
     )
+    if (tab.properties?.tab_color != null) button.style.boxShadow = `inset 0 -4px ${tab.properties.tab_color}`
     return button
   }
 }

@@ -5,11 +5,14 @@ import { messages } from '../messages'
 import { askForText } from '../ui/dialog'
 import { type Child, h, setAttribute } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { openPanel } from '../ui/menu'
+import { type MenuItem, openPanel } from '../ui/menu'
 import { lineOf, PALETTE, swatch } from './formatting'
 import { shortcut } from './menu'
 import type { Border, BorderLine, Choice, NumberChoice, Sides, StyleChange, Tools as ToolState } from './protocol'
 import type { Restyle } from './requests'
+
+/** The buttons for tables, by the names of their icons. */
+export type DataTool = 'sortUp' | 'sortDown' | 'filter' | 'freeze' | 'chart' | 'table'
 
 interface Handlers {
   /** Changes the selected cells. */
@@ -18,6 +21,9 @@ interface Handlers {
   whenKnown: (run: () => void) => void
   /** Opens the conditional formats. */
   conditions: () => void
+  /** Acts on the table around the selected cells. */
+  data: (what: DataTool) => void
+  settings: () => MenuItem[]
   /** Gives the keyboard focus back to the grid. */
   focus: () => void
 }
@@ -46,6 +52,8 @@ export class Tools {
   private border: Border = { k: 'thin' }
   private readonly number = h('span')
   private readonly numberMenu = this.menu('down', messages.formatting.number, () => this.numbers())
+  private readonly size = h('span')
+  private readonly sizeMenu = this.menu('down', messages.formatting.font, () => this.fonts())
   private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
   private readonly fewer = this.button(messages.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
   private readonly more = this.button(messages.formatting.more, [drawn('.00')], () => this.decimals('more'))
@@ -61,6 +69,10 @@ export class Tools {
     const { formatting } = messages
     this.numberMenu.classList.add('number-format')
     this.numberMenu.prepend(this.number)
+    this.sizeMenu.classList.add('font-size')
+    this.sizeMenu.prepend(this.size)
+    const { sortUp, sortDown, filter } = messages.tables
+    const data = { sortUp, sortDown, filter, freeze: formatting.freeze, chart: messages.chart.insert, table: formatting.table }
     const percent = this.button(`${formatting.choices.percent} (${shortcut('⇧5')})`, ['%'], () => this.choose('percent'))
     const group = (...buttons: HTMLElement[]): HTMLElement => h('div', { class: 'tools' }, ...buttons)
     this.element = h(
@@ -72,6 +84,7 @@ export class Tools {
         this.toggle('italic', `${messages.italic} (${shortcut('I')})`, 'italic', state => state.italic === true),
         this.toggle('underline', `${formatting.underline} (${shortcut('U')})`, 'underline', state => state.underline === true),
         this.toggle('strike', formatting.strike, 'strike', state => state.strike === true),
+        this.sizeMenu,
       ),
       group(
         this.color,
@@ -95,6 +108,11 @@ export class Tools {
         this.button(`${formatting.clear} (${shortcut('\\')})`, [icon('eraser')], () => this.format('clear')),
         this.button(formatting.conditions.title, [icon('conditions')], () => this.on.conditions()),
       ),
+      group(
+        ...(Object.keys(data) as DataTool[]).map(what => this.button(data[what], [icon(what)], () => this.on.data(what))),
+        this.button(`${formatting.link} (${shortcut('K')})`, [icon('link')], () => this.askLink()),
+        this.menu('settings', formatting.settings, () => this.list(this.on.settings())),
+      ),
     )
     this.show({})
   }
@@ -106,6 +124,7 @@ export class Tools {
     const { choice = 'general' } = state
     this.number.textContent = choice === null ? messages.formatting.custom : messages.formatting.choices[choice]
     setAttribute(this.numberMenu, 'aria-label', `${messages.formatting.number}: ${this.number.textContent}`)
+    this.size.textContent = String((state.size ?? 22) / 2)
     this.fewer.disabled = state.fewer == null
     this.more.disabled = state.more == null
     this.color.style.setProperty('--chosen', state.color ?? 'currentcolor')
@@ -127,6 +146,7 @@ export class Tools {
     if (shiftKey && digits[code] !== undefined) this.choose(digits[code])
     else if (shiftKey && letter in aligns) this.format({ align: aligns[letter as keyof typeof aligns] })
     else if (letter === 'u' && !shiftKey) this.on.restyle({ do: 'underline' })
+    else if (letter === 'k' && !shiftKey) this.askLink()
     else if (key === '\\') this.format('clear')
     else return false
     return true
@@ -256,6 +276,27 @@ export class Tools {
     return [entries, entries]
   }
 
+  private list(items: MenuItem[]): [Child[], HTMLButtonElement[]] {
+    const entries = items.map(({ label, run }) => this.entry({ name: label, content: [label], run }))
+    return [entries, entries]
+  }
+
+  private fonts(): [Child[], HTMLButtonElement[]] {
+    const item = (label: string, change: StyleChange): MenuItem => ({ label, run: () => this.format(change) })
+    return this.list([
+      ...[8, 9, 10, 11, 12, 14, 18, 24, 36].map(points => item(String(points), { size: 2 * points })),
+      item(messages.formatting.usualFont, { font: null }),
+      ...['Arial', 'Times New Roman', 'Georgia', 'Courier New'].map(font => item(font, { font })),
+    ])
+  }
+
+  private askLink(): void {
+    const { link: title, linkHint } = messages.formatting
+    this.on.whenKnown(() =>
+      askForText(title, linkHint, this.state.link ?? 'https://', messages.grid.apply, async link => this.format({ link })),
+    )
+  }
+
   private askFormat(): void {
     const { formatting } = messages
     askForText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', messages.grid.apply, async code => {
@@ -363,6 +404,13 @@ export class Tools {
         run: () => this.on.whenKnown(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical })),
       }),
     )
-    return [[h('div', { class: 'swatches of-positions', role: 'none' }, ...across, ...down)], [...across, ...down]]
+    const indents = (['lessIndent', 'moreIndent'] as const).map(name =>
+      this.entry(
+        { name: messages.formatting[name], content: [icon(name)], run: () => this.format({ indent: name === 'moreIndent' }) },
+        true,
+      ),
+    )
+    const entries = [...across, ...down, ...indents]
+    return [[h('div', { class: 'swatches of-positions', role: 'none' }, ...entries)], entries]
   }
 }

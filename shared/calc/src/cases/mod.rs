@@ -119,7 +119,7 @@ fn formulas_that_people_write_have_the_right_value_or_an_error() {
 
 #[test]
 fn formulas_that_the_engine_alone_gets_wrong_have_the_right_value_or_an_error() {
-    check(include_str!("found.tsv"), 691);
+    check(include_str!("found.tsv"), 700);
 }
 
 #[test]
@@ -127,8 +127,26 @@ fn functions_that_are_offered_to_people_are_known() {
     let offered = include_str!("../../../sheet/src/formula/functions.tsv").lines();
     let names: Vec<&str> = offered.filter_map(|line| line.split('\t').next()).collect();
     let formulas: Vec<String> =
-        names.iter().chain(&["NOFUNCTION"]).map(|name| format!("={name}()")).collect();
+        names.iter().chain(&["NOFUNCTION"]).map(|name| format!("={name}(1,1,1)")).collect();
     let mut unknown = values(&formulas);
     unknown.retain(|_, value| *value == Value::Error("#NAME?".to_owned()));
-    assert_eq!(unknown.into_keys().collect::<Vec<_>>(), ["=NOFUNCTION()"]);
+    assert_eq!(unknown.into_keys().collect::<Vec<_>>(), ["=NOFUNCTION(1,1,1)"]);
+}
+
+#[test]
+fn text_gives_what_libreoffice_gives() {
+    let rows = include_str!("../../../sheet/src/format/calc.tsv").lines().map(|line| {
+        let [code, value, wanted] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        (format!("=TEXT({value},\"{}\")", code.replace('"', "\"\"")), wanted.trim())
+    });
+    let (formulas, wanted): (Vec<String>, Vec<&str>) = rows.unzip();
+    let values = values(&formulas);
+    let is_right = |value: &Value, wanted| matches!(value, Value::Text(text) if text.trim() == wanted);
+    let all = formulas.iter().zip(wanted).map(|(formula, wanted)| (formula, &values[formula], wanted));
+    let other: Vec<_> = all.filter(|(_, value, wanted)| !is_right(value, *wanted)).collect();
+    // Negative dates and times are errors, as in Excel. Formulas in people's files catch them.
+    let is_refused = |(formula, value, _): &(&String, &Value, &str)| {
+        formula.contains("(-") && matches!(value, Value::Error(_))
+    };
+    assert!(other.len() <= 27 && other.iter().all(is_refused), "{other:?}");
 }

@@ -2,27 +2,11 @@
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
+use rustidocs_sheet::formula::functions::{Parameter, Trait, has, parameter};
 
-use super::functions::{self, Kind, Parameter, parameter};
-use super::shape::{Shape, kind, name_of};
+use super::shape::{Kind, Shape, kind, name_of};
 use super::template::stands_for_cells;
 use super::{Refused, Rewriter, Rewritten, criteria};
-
-/// Functions for numbers that ignore texts and logical values. In computed arrays, the engine counts logical
-/// values.
-const OF_NUMBERS: &str = " AVERAGE MEDIAN GEOMEAN HARMEAN AVEDEV KURT SKEW SKEW.P SUM SUMSQ MAX MIN LARGE SMALL PERCENTILE PERCENTILE.INC \
-    PERCENTILE.EXC QUARTILE QUARTILE.INC QUARTILE.EXC TRIMMEAN MODE MODE.SNGL MODE.MULT ";
-
-/// Functions that accept only numbers. The engine ignores other values, or takes them as 0.
-const OF_NUMBERS_ALONE: &str = " LINEST LOGEST GROWTH TREND CHISQ.TEST CHITEST MMULT MINVERSE MDETERM ";
-
-/// Functions for the spread of numbers. The engine returns 0 for prices like 79440523.45 and 79440523.48.
-const SPREADS: &str =
-    " STDEV STDEV.S STDEV.P STDEVP STDEVA STDEVPA VAR VAR.S VAR.P VARP VARA VARPA DEVSQ F.TEST FTEST ";
-
-/// Functions with a logical result.
-const CONDITIONS: &str =
-    " AND OR NOT XOR EXACT ISNUMBER ISTEXT ISNONTEXT ISBLANK ISERROR ISERR ISNA ISLOGICAL ISEVEN ISODD ";
 
 impl Rewriter {
     /// Rewrites a function before its arguments are rewritten.
@@ -54,6 +38,9 @@ impl Rewriter {
                 });
                 Some(self.fill("IF(_a,TRUE,FALSE)", &[all]))
             }
+            _ if matches!(name, "SUBTOTAL" | "N" | "T") || has(name, Trait::Criteria) => {
+                self.for_each_range(name, args)?
+            }
             _ => None,
         })
     }
@@ -62,7 +49,7 @@ impl Rewriter {
     fn is_condition(&self, node: &Node) -> bool {
         let is_logical = match node {
             Node::CompareKind { .. } | Node::BooleanKind(_) => true,
-            node => CONDITIONS.contains(&format!(" {} ", name_of(node))),
+            node => has(&name_of(node), Trait::Logical),
         };
         is_logical && self.shape(node) == Shape::One
     }
@@ -113,6 +100,8 @@ impl Rewriter {
                     ("MONTH" | "YEAR", 0, date) if is_reference(date) => {
                         *arg = self.fill("IF(_a=0,2,_a)", std::slice::from_ref(arg));
                     }
+                    // The engine refuses a missing argument, which is an empty text.
+                    ("SUBSTITUTE", 2, Node::EmptyArgKind) => *arg = Node::StringKind(String::new()),
                     ("MATCH", 1, _) => *arg = criteria::as_range(arg),
                     ("TEXTJOIN", 1, Node::EmptyArgKind) => *arg = Node::BooleanKind(true),
                     ("SORT", 1 | 2, Node::EmptyArgKind) => *arg = Node::NumberKind(1.0),
@@ -153,19 +142,25 @@ impl Rewriter {
                 let parts = [self.about(1, 2), sheet];
                 return Ok(self.fill("\"[workbook]\"&OFFSET(_a,_b-1,0)", &parts));
             }
+            ("TEXT", [value, format]) => return Ok(self.formatted(value, format)),
+            ("SUBTOTAL", [Node::NumberKind(function), range]) if name_of(range) == "OFFSET" => {
+                if let Some(args) = self.without_hidden_rows(*function, range) {
+                    return Ok(self.same_function(name, &args));
+                }
+            }
             ("AGGREGATE", [function, options, rest @ ..]) if !rest.is_empty() => {
                 return self.aggregate(function, options, rest);
             }
             _ => {}
         }
-        if criteria::FUNCTIONS.contains(&name) {
+        if has(name, Trait::Criteria) {
             return self.with_criteria(name, args);
         }
         let args = args.clone();
         if let Some(whole) = self.over_arrays(name, &args)? {
             return Ok(whole);
         }
-        if functions::is_elementwise(name) || matches!(node, Node::NamedFunctionKind { .. }) {
+        if has(name, Trait::Elementwise) || matches!(node, Node::NamedFunctionKind { .. }) {
             return Ok(node);
         }
         let single = |place: &usize| {
@@ -178,45 +173,62 @@ impl Rewriter {
     /// Computes a function for each element of the arrays among its arguments. `many` has the positions of
     /// these arguments.
     fn for_each_element(&mut self, name: &str, mut node: Node, many: &[usize]) -> Rewritten {
-        const NAMES: [&str; 4] = ["_v", "_w", "_x", "_y"];
-        const PLACES: [&str; 4] = ["_a", "_b", "_c", "_d"];
         if many.is_empty() {
             return self.by_rule(name, node);
         }
-        if many.len() > NAMES.len() {
-            return Err(Refused);
-        }
         let Node::FunctionKind { args, .. } = &mut node else { return Ok(node) };
         let arrays: Vec<Node> = many.iter().map(|place| args[*place].clone()).collect();
-        let (names, places) = (&NAMES[..many.len()], &PLACES[..many.len()]);
-        // Arrays of different shapes are expanded to one shape that covers all of them.
-        let spread = match many {
-            [_] => places.join(","),
-            _ => {
-                let ones: Vec<String> =
-                    places.iter().map(|place| format!("MAP({place},LAMBDA(_z,1))")).collect();
-                let all = ones.join("*");
-                places.iter().map(|place| format!("IF({all},{place},{place})")).collect::<Vec<_>>().join(",")
-            }
-        };
-        let mut map = self.fill(&format!("MAP({spread},LAMBDA({},0))", names.join(",")), &arrays);
-        let lambda = lambda_of(&mut map).ok_or(Refused)?;
-        let Node::LambdaDefKind { parameters, body } = lambda else { return Err(Refused) };
-        for (place, parameter) in many.iter().zip(parameters.iter()) {
-            args[*place] = self.variable(&format!("{parameter:?}")).ok_or(Refused)?;
-        }
-        **body = self.by_rule(name, node)?;
+        let (mut map, elements) = self.map(&arrays)?;
+        many.iter().zip(elements).for_each(|(place, element)| args[*place] = element);
+        set_body(&mut map, self.by_rule(name, node)?)?;
         Ok(map)
+    }
+
+    /// Computes a function for each of the ranges that `OFFSET` or `INDIRECT` make from an array. The engine
+    /// has no arrays of ranges. Returns `None` if the function gets no such array.
+    fn for_each_range(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
+        let mut args = args.to_vec();
+        let mut arrays: Vec<&mut Node> = Vec::new();
+        for arg in &mut args {
+            let first = match &*name_of(arg) {
+                "OFFSET" => 1,
+                "INDIRECT" => 0,
+                _ => continue,
+            };
+            if let Node::FunctionKind { args, .. } = arg {
+                arrays.extend(args.iter_mut().skip(first).filter(|arg| self.shape(arg) == Shape::Many));
+            }
+        }
+        if arrays.is_empty() {
+            return Ok(None);
+        }
+        let (mut map, elements) = self.map(&arrays.iter().map(|it| (**it).clone()).collect::<Vec<_>>())?;
+        arrays.into_iter().zip(elements).for_each(|(array, element)| *array = element);
+        set_body(&mut map, self.same_function(name, &args))?;
+        Ok(Some(map))
+    }
+
+    /// Returns the arguments of a `SUBTOTAL` that makes the engine leave out hidden rows of a computed range.
+    /// `None` for any other range, see [`crate::subtotals`].
+    fn without_hidden_rows(&mut self, function: f64, range: &Node) -> Option<[Node; 2]> {
+        let Node::FunctionKind { args, .. } = range else { return None };
+        let (Node::ReferenceKind { sheet_index, .. } | Node::RangeKind { sheet_index, .. }) = args.first()?
+        else {
+            return None;
+        };
+        self.reads_hidden_rows = true;
+        let more = if function < 100.0 && self.filtered.contains(sheet_index) { 100.0 } else { 0.0 };
+        Some([Node::NumberKind(function + more), range.clone()])
     }
 
     /// Rewrites functions for arrays that the engine refuses or computes wrongly.
     fn over_arrays(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
-        if OF_NUMBERS_ALONE.contains(&format!(" {name} ")) {
+        if has(name, Trait::OnlyNumbers) {
             let args: Vec<Node> = args.iter().map(|arg| self.numbers_alone(arg)).collect();
             let node = self.same_function(name, &args);
             return self.by_rule(name, node).map(Some);
         }
-        if SPREADS.contains(&format!(" {name} ")) {
+        if has(name, Trait::Spread) {
             return self.spread_above_least(name, args);
         }
         let computed = |node: &Node| self.shape(node) != Shape::One && !is_reference(node);
@@ -268,7 +280,7 @@ impl Rewriter {
                 // All values are numbers now. The engine's `AVERAGEA` does not accept arrays.
                 Some(self.same_function(if name == "AVERAGEA" { "AVERAGE" } else { name }, &each))
             }
-            _ if OF_NUMBERS.contains(&format!(" {name} ")) => {
+            _ if has(name, Trait::SkipsTexts) => {
                 let mut args = args.to_vec();
                 for (place, arg) in args.iter_mut().enumerate() {
                     let whole = parameter(name, place) == Parameter::Range;
@@ -422,14 +434,26 @@ impl Rewriter {
         }
     }
 
-    /// Makes a call of MAP over one array, with a LAMBDA that has no body yet. Also returns the name of its
-    /// element.
-    pub(super) fn map(&mut self, array: &Node) -> Result<(Node, Node), Refused> {
-        let mut map = self.fill("MAP(_a,LAMBDA(_v,0))", std::slice::from_ref(array));
+    /// Makes a call of MAP over arrays, with a LAMBDA that has no body yet. Also returns the names of their
+    /// elements.
+    pub(super) fn map(&mut self, arrays: &[Node]) -> Result<(Node, Vec<Node>), Refused> {
+        let names = ["_v", "_w", "_x", "_y"].get(..arrays.len()).ok_or(Refused)?;
+        let places = &["_a", "_b", "_c", "_d"][..arrays.len()];
+        // Arrays of different shapes are expanded to one shape that covers all of them.
+        let spread = match arrays {
+            [_] => places.join(","),
+            _ => {
+                let ones: Vec<String> =
+                    places.iter().map(|place| format!("MAP({place},LAMBDA(_z,1))")).collect();
+                let all = ones.join("*");
+                places.iter().map(|place| format!("IF({all},{place},{place})")).collect::<Vec<_>>().join(",")
+            }
+        };
+        let mut map = self.fill(&format!("MAP({spread},LAMBDA({},0))", names.join(",")), arrays);
         let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else { return Err(Refused) };
-        let element = parameters.first().map(|parameter| format!("{parameter:?}")).ok_or(Refused)?;
-        let element = self.variable(&element).ok_or(Refused)?;
-        Ok((map, element))
+        let elements = parameters.iter().map(|parameter| self.variable(&format!("{parameter:?}")));
+        let elements = elements.collect::<Option<_>>().ok_or(Refused)?;
+        Ok((map, elements))
     }
 
     /// Returns a use of a parameter's name. The engine shows the name only in its debug output.
@@ -454,7 +478,7 @@ pub(super) fn is_reference(node: &Node) -> bool {
 /// Returns true if a part is written as a text, or is made from texts.
 fn is_text(node: &Node) -> bool {
     matches!(node, Node::StringKind(_) | Node::OpConcatenateKind { .. })
-        || matches!(&*name_of(node), "LEFT" | "MID" | "RIGHT" | "TRIM" | "SUBSTITUTE" | "CONCATENATE")
+        || has(&name_of(node), Trait::CutsText)
 }
 
 /// Returns true if an array may have logical values among its numbers.

@@ -7,24 +7,13 @@ use std::sync::Arc;
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::types::{Cell, FormulaValue, SpillValue, Worksheet};
+use rustidocs_sheet::formula::functions::{Trait, has};
 
 use super::Rewriter;
-use super::functions::Kind;
-use super::shape::{Shape, kind, name_of};
+use super::shape::{Kind, Shape, kind, name_of};
 
 /// Largest possible rest. Greater values are not checked.
 const REMAINDER_MAX: f64 = 1e-3;
-
-/// Functions whose result shows a rest in their arguments.
-const SHOWING: [&str; 11] =
-    ["IF", "IFERROR", "IFNA", "ABS", "SQRT", "SIGN", "MAX", "MIN", "POWER", "CHOOSE", "SWITCH"];
-
-/// Functions that add numbers.
-const SUMS: &str = " SUM AVERAGE SUMPRODUCT SUMIFS AVERAGEIFS SUBTOTAL AVEDEV STEYX INTERCEPT FORECAST FORECAST.LINEAR \
-    COVAR COVARIANCE.P COVARIANCE.S ";
-
-/// Functions with results that do not depend on the size of the numbers.
-const RATIOS: &str = " SKEW SKEW.P KURT GAMMALN GAMMALN.PRECISE ";
 
 /// Returns the formulas of a sheet with values that may be a rest, by their index in the engine.
 pub(crate) fn leaving(sheet: &Worksheet) -> Vec<usize> {
@@ -82,7 +71,7 @@ impl Rewriter {
     /// Rewrites the arguments of a function that shows their rest.
     pub(super) fn exact_arguments(&mut self, name: &str, node: &mut Node) {
         if let Node::FunctionKind { args, .. } = node
-            && SHOWING.contains(&name)
+            && has(name, Trait::ShowsRest)
         {
             for arg in args {
                 let taken = std::mem::replace(arg, Node::EmptyArgKind);
@@ -100,10 +89,10 @@ impl Rewriter {
             }
             Node::FunctionKind { args, .. } if !args.is_empty() => {
                 let name = name_of(sum);
-                if RATIOS.contains(&format!(" {name} ")) {
+                if has(&name, Trait::Ratio) {
                     return Some(self.fill("ROUND(_a,13)", std::slice::from_ref(sum)));
                 }
-                if !SUMS.contains(&format!(" {name} ")) {
+                if !has(&name, Trait::Sum) {
                     return None;
                 }
                 let args = args.clone();

@@ -5,8 +5,7 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::OpCompare;
 
 use super::Rewriter;
-use super::functions::Kind;
-use super::shape::{Shape, kind};
+use super::shape::{Kind, Shape, kind};
 
 /// Characters that have another place in the alphabet than their codes say, each with the letters that have
 /// this place.

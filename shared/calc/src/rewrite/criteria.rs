@@ -12,10 +12,6 @@ use ironcalc_base::expressions::token::Error;
 use super::shape::Shape;
 use super::{Refused, Rewriter, Rewritten};
 
-/// Functions with criteria.
-pub(super) const FUNCTIONS: [&str; 8] =
-    ["COUNTIF", "COUNTIFS", "SUMIF", "SUMIFS", "AVERAGEIF", "AVERAGEIFS", "MAXIFS", "MINIFS"];
-
 /// Maximum number of split criteria in one function.
 const SPLIT_MAX: usize = 4;
 
@@ -90,8 +86,9 @@ impl Rewriter {
         values: Option<&Node>,
         mut pairs: Vec<(Node, Node)>,
     ) -> Rewritten {
-        let many = pairs.iter().position(|(_, criterion)| self.shape(criterion) != Shape::One);
-        let Some(many) = many else {
+        let many: Vec<usize> =
+            (0..pairs.len()).filter(|at| self.shape(&pairs[*at].1) != Shape::One).collect();
+        if many.is_empty() {
             // The compared value may be needed several times.
             let criteria: Vec<Node> =
                 pairs.iter_mut().map(|(_, criterion)| compared_with(criterion).clone()).collect();
@@ -102,13 +99,10 @@ impl Rewriter {
                 rewriter.split(goal, values, &pairs).map(Some)
             })?;
             return matching.ok_or(Refused);
-        };
-        if pairs[many + 1..].iter().any(|(_, criterion)| self.shape(criterion) != Shape::One) {
-            return Err(Refused);
         }
-        let array = pairs[many].1.clone();
-        let (mut map, variable) = self.map(&array)?;
-        pairs[many].1 = variable;
+        let arrays: Vec<Node> = many.iter().map(|at| pairs[*at].1.clone()).collect();
+        let (mut map, elements) = self.map(&arrays)?;
+        many.iter().zip(elements).for_each(|(at, element)| pairs[*at].1 = element);
         let each = self.for_each_criterion(goal, values, pairs)?;
         super::arrays::set_body(&mut map, each)?;
         Ok(map)
@@ -252,7 +246,7 @@ impl Rewriter {
             Node::StringKind(text) => self.written_criterion(text),
             Node::OpConcatenateKind { left, right } => match &**left {
                 Node::StringKind(operator) if matches!(&**operator, "<>" | "<=" | ">=") => {
-                    if super::shape::kind(right) == super::functions::Kind::Number {
+                    if super::shape::kind(right) == super::shape::Kind::Number {
                         let whole = criterion.clone();
                         return Ok(match &**operator {
                             "<>" => {

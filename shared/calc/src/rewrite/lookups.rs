@@ -9,9 +9,6 @@ use super::arrays::is_reference;
 use super::shape::uncut;
 use super::{Rewriter, Rewritten};
 
-/// Functions that look up a value in a list of cells.
-pub(super) const FUNCTIONS: [&str; 6] = ["MATCH", "LOOKUP", "VLOOKUP", "HLOOKUP", "XLOOKUP", "XMATCH"];
-
 /// Returns a template with 1 for each element that has the same kind as `_a` and meets the comparison.
 fn matching(operator: &str) -> String {
     format!("IFERROR((_b{operator}_a)*IF(ISNUMBER(_a),_b<\"\",(_b>\"\")*(_b<FALSE)),0)")
@@ -29,7 +26,7 @@ impl Rewriter {
         self.fill(&template, &[text.clone(), self.about(1, 2)])
     }
 
-    /// Rewrites a call of one of [`FUNCTIONS`] with a single value. Returns `None` if the engine gets it
+    /// Rewrites a lookup of a single value. Returns `None` if the engine gets it
     /// right.
     pub(super) fn looked_up_sorted(
         &mut self,

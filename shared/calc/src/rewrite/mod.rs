@@ -11,9 +11,10 @@
 //! - [`comparisons`]: `=`, `<` and similar operators, and `SORT`.
 //! - [`criteria`]: `COUNTIF` and similar functions.
 //! - [`lookups`]: searches in lists. [`whole_columns`]: `A:A`. [`names`]: names for formulas.
-//! - [`texts`]: numbers that become texts: `&`, `TEXT`. [`number_format`] parses a format.
+//! - [`texts`]: numbers that become texts: `&`, `TEXT`.
 //! - [`cancellation`]: the rounding error of numbers that cancel out.
-//! - [`functions`], [`shape`]: properties of functions, and of parts of a formula.
+//! - [`shape`]: properties of the parts of a formula. Those of functions stand in one table, see
+//!   [`rustidocs_sheet::formula::functions`].
 //! - [`groups`]: brackets that the engine loses.
 //! - [`template`], [`children`]: build formulas and take them apart.
 
@@ -28,18 +29,16 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 use self::cancellation::may_leave;
 use self::shape::{Shape, is_cheap, shape};
 use self::template::Templates;
-use super::input::ABOUT_SHEETS;
+use super::input::{ABOUT_SHEETS, ANSWERS, WorkbookInput};
 
 mod arrays;
 mod cancellation;
 mod children;
 mod comparisons;
 mod criteria;
-pub(super) mod functions;
 mod groups;
 mod lookups;
 mod names;
-mod number_format;
 mod rules;
 mod shape;
 mod template;
@@ -47,7 +46,7 @@ mod texts;
 mod whole_columns;
 
 pub(super) use self::cancellation::leaving;
-pub(super) use self::children::each_child;
+use self::children::each_child;
 pub(super) use self::groups::has_groups;
 pub(super) use self::shape::name_of;
 
@@ -60,6 +59,14 @@ pub(super) struct Rewriter {
     variables: Shape,
     /// Position of the engine's sheet with the number of used rows of each other sheet, and with their names.
     about_sheets: u32,
+    /// Position of the engine's sheet with the answers of the formatter.
+    answers: u32,
+    /// Number of the sheets that people see.
+    sheets: usize,
+    /// Positions of the sheets in which a filter leaves out rows.
+    filtered: Vec<u32>,
+    /// True if a formula needs an engine that knows the hidden rows.
+    pub(super) reads_hidden_rows: bool,
     /// True if a formula reads the numbers of used rows.
     reads_used_rows: bool,
     /// The parsed formula of each name, by the name in lower case. `None` for a function.
@@ -73,13 +80,23 @@ struct Refused;
 type Rewritten = Result<Node, Refused>;
 
 impl Rewriter {
-    /// Makes a rewriter for a workbook with these sheets. The last sheet is about the others.
-    pub(super) fn new(sheets: Vec<String>) -> Rewriter {
-        let about_sheets = sheets.len().saturating_sub(1) as u32;
-        let parser = new_parser_english(sheets, Vec::new(), HashMap::new());
-        let templates = Templates::new();
-        let names = HashMap::new();
-        Rewriter { templates, parser, variables: Shape::Unsure, about_sheets, reads_used_rows: false, names }
+    /// Makes a rewriter for a workbook. `sheets` are the names of all sheets of the engine.
+    pub(super) fn new(sheets: Vec<String>, workbook: &WorkbookInput) -> Rewriter {
+        let place = |name: &str| sheets.iter().position(|sheet| sheet == name).unwrap_or_default() as u32;
+        let filtered =
+            workbook.sheets.iter().zip(0..).filter(|(sheet, _)| !sheet.skipped.filtered.is_empty());
+        Rewriter {
+            about_sheets: place(ABOUT_SHEETS),
+            answers: place(ANSWERS),
+            sheets: workbook.sheets.iter().filter(|sheet| !sheet.name.is_empty()).count(),
+            filtered: filtered.map(|(_, place)| place).collect(),
+            templates: Templates::new(),
+            parser: new_parser_english(sheets, Vec::new(), HashMap::new()),
+            variables: Shape::Unsure,
+            reads_hidden_rows: false,
+            reads_used_rows: false,
+            names: HashMap::new(),
+        }
     }
 
     /// Returns true if a formula reads the number of used rows.
@@ -94,11 +111,9 @@ impl Rewriter {
             return false;
         }
         self.variables = Shape::Unsure;
-        let mut resolved = (**formula).clone();
-        self.resolve_names(&mut resolved);
-        let rewritten = self.part(resolved).unwrap_or(Node::ErrorKind(Error::NIMPL));
+        let rewritten = self.part((**formula).clone()).unwrap_or(Node::ErrorKind(Error::NIMPL));
         let shape = self.shape(&rewritten);
-        if rewritten == **formula {
+        if rewritten == **formula && self.names.is_empty() {
             return shape == Shape::Many;
         }
         *formula = Arc::new(rewritten);

@@ -1,6 +1,8 @@
 //! Names for formulas. The engine knows only names of cells and of functions. So each other name is replaced
 //! by what it stands for. The other rules and the dependency graph then see the cells behind it too.
 
+use std::sync::Arc;
+
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
@@ -23,6 +25,15 @@ impl Rewriter {
         let is_function = matches!(node, Node::LambdaDefKind { .. });
         self.names.insert(name.to_lowercase(), (!is_function).then_some(node));
         is_function
+    }
+
+    /// Returns a formula without names.
+    pub(crate) fn with_names_resolved(&self, formula: &Arc<Node>) -> Arc<Node> {
+        let mut resolved = formula.clone();
+        if !self.names.is_empty() {
+            self.resolve_names(Arc::make_mut(&mut resolved));
+        }
+        resolved
     }
 
     /// Replaces the names in a formula.

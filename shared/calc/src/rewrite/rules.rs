@@ -1,10 +1,10 @@
 //! Rules that consist of one template, for functions of single values.
 
 use ironcalc_base::expressions::parser::Node;
+use rustidocs_sheet::formula::functions::{Trait, has};
 
-use super::functions::Kind;
-use super::shape::kind;
-use super::{Refused, Rewriter, Rewritten, functions, lookups};
+use super::shape::{Kind, kind};
+use super::{Refused, Rewriter, Rewritten};
 
 /// Functions that the engine computes wrongly for some values.
 struct Rule {
@@ -103,7 +103,8 @@ const RULES: &[Rule] = &[
         "texts count as 0",
     ),
     rule("XNPV", 2, "XNPV()", "panics without dates"),
-    rule("SHEETS", 0, "SHEETS()-1", "counts the sheet that says how many rows the others use"),
+    rule("HYPERLINK", 1, "_a&\"\"", "its links are needed for the questions of `formatter`"),
+    rule("HYPERLINK", 2, "_b", "its links are needed for the questions of `formatter`"),
     rule("FORMULATEXT", 1, "NA()", "shows the rewritten formula"),
 ];
 
@@ -119,7 +120,7 @@ impl Rewriter {
     /// Rewrites a function whose arguments already have the right kind.
     pub(super) fn by_rule(&mut self, name: &str, node: Node) -> Rewritten {
         let Node::FunctionKind { args, .. } = &node else { return Ok(node) };
-        if lookups::FUNCTIONS.contains(&name)
+        if has(name, Trait::Lookup)
             && let Some(found) =
                 self.with_names(args, |rewriter, args| rewriter.looked_up_sorted(name, args))?
         {
@@ -134,12 +135,13 @@ impl Rewriter {
                 Ok(date?.unwrap_or(node))
             }
             // Complex numbers that are not finite become texts like "infNaNi".
-            (_, [_, ..]) if name.starts_with("IM") && functions::kind(name) == Kind::Any => {
+            (_, [_, ..]) if name.starts_with("IM") && !has(name, Trait::Number) => {
                 Ok(self.fill("IF(ISNUMBER(SEARCH(\"n\",_a)),1/0,_a)", &[node]))
             }
             ("INT", [number]) if kind(number) == Kind::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.sorted(name, args).unwrap_or(node)),
-            ("TEXT", [value, format]) => self.formatted(value.clone(), format),
+            // The engine has sheets of its own.
+            ("SHEETS", []) => Ok(Node::NumberKind(self.sheets as f64)),
             ("CONVERT", [number, from, to]) => {
                 self.converted(number, from, to).map(|equal| equal.unwrap_or(node))
             }

@@ -3,8 +3,8 @@
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::language::get_default_language;
+use rustidocs_sheet::formula::functions::{Parameter, Trait, has, parameter};
 
-use super::functions::{self, Kind, Parameter};
 use super::template::own_variable;
 
 /// Last row in the engine.
@@ -114,10 +114,10 @@ fn of_function(name: &str, args: &[Node], of: &dyn Fn(&Node) -> Shape) -> Shape 
         {
             of(what).and(rest.first().map_or(Shape::One, of))
         }
-        _ if functions::gives_array(name) => Shape::Many,
-        _ if functions::is_unsure(name) => Shape::Unsure,
+        _ if has(name, Trait::Array) => Shape::Many,
+        _ if has(name, Trait::Unsure) => Shape::Unsure,
         _ => {
-            let single = |(place, _): &(usize, &Node)| functions::parameter(name, *place) != Parameter::Range;
+            let single = |(place, _): &(usize, &Node)| parameter(name, *place) != Parameter::Range;
             args.iter().enumerate().filter(single).map(|(_, arg)| of(arg)).fold(Shape::One, Shape::and)
         }
     }
@@ -126,6 +126,18 @@ fn of_function(name: &str, args: &[Node], of: &dyn Fn(&Node) -> Shape) -> Shape 
 /// Returns true if a template has bound the parameter with this debug form.
 fn is_own(parameter: &str) -> bool {
     parameter.split('"').nth(1).is_some_and(|name| own_variable(name).is_some())
+}
+
+/// Kind of a value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A text, a logical value, or a number with at most 15 digits. It can be joined to a text without
+    /// rounding.
+    Short,
+    /// A number that may have more digits than people see.
+    Number,
+    /// Any value.
+    Any,
 }
 
 /// Returns the kind of a part's value.
@@ -151,7 +163,9 @@ pub(super) fn kind(node: &Node) -> Kind {
                 let (then, other) = (self::kind(then), self::kind(other));
                 if then == other { then } else { Kind::Any }
             }
-            (name, _) => functions::kind(name),
+            (name, _) if has(name, Trait::Short) => Kind::Short,
+            (name, _) if has(name, Trait::Number) => Kind::Number,
+            _ => Kind::Any,
         },
         _ => Kind::Any,
     }

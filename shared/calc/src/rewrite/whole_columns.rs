@@ -5,10 +5,10 @@
 //! those values do not count, which the first empty rows tell: `SUMPRODUCT(--(A:A=""))` reads all.
 
 use ironcalc_base::expressions::parser::Node;
+use rustidocs_sheet::formula::functions::{Parameter, parameter};
 
 use super::Rewriter;
 use super::children::each_child;
-use super::functions::{Parameter, parameter};
 use super::shape::{LAST_ROW, name_of, sheet_of_whole};
 
 /// Returns a template that is 1 for each value of `_a` that counts for a function, if it is repeated many

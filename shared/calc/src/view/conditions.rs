@@ -4,9 +4,12 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use rustidocs_sheet::format::computed;
-use rustidocs_sheet::rules::{Repeated, StoredRule, Test};
+use rustidocs_sheet::rules::{RangeValues, Repeated, StoredRule, Test, Threshold};
+use rustidocs_sheet::style::{mixed, rgb};
 use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
 
+use super::rendered::Bar;
+use crate::rule_formulas;
 use crate::value::{Value, Values};
 
 /// Returns a text that is the same for equal values. `None` for empty cells and errors.
@@ -21,23 +24,30 @@ fn comparable(value: &Value) -> Option<String> {
 }
 
 impl Values {
-    /// Returns the style of the first rule that holds for a cell.
-    pub(super) fn conditional<'a>(&self, sheet: &'a Sheet, key: CellKey, value: &Value) -> Option<&'a Style> {
-        if sheet.rules().is_empty() {
-            return None;
-        }
-        let (row, col) = sheet.position(key)?;
-        let mut here = sheet.rules().iter().filter(|stored| stored.is_for(Position { row, col }));
+    /// Returns the style and the bar that the rules give to a cell.
+    pub(super) fn conditional(&self, sheet: &Sheet, key: CellKey, value: &Value) -> (Style, Option<Bar>) {
+        let (mut style, mut bar) = (Style::default(), None);
+        let Some((row, col)) = sheet.position(key).filter(|_| !sheet.rules().is_empty()) else {
+            return (style, bar);
+        };
+        let here = sheet.rules().iter().filter(|stored| stored.is_for(Position { row, col }));
         let mut shown = None;
         let mut holds = |stored: &StoredRule| {
             let rule = &stored.rule;
             match (rule.test, value) {
+                (Test::Formula, _) => {
+                    // A formula that is the same in all columns is computed only in the first one.
+                    let id = rule_formulas::id(sheet.id(), &stored.id);
+                    let first = || self.of_formula(&id, sheet.key_at(row, stored.range.first_col)?);
+                    self.of_formula(&id, key).or_else(|| first().filter(|_| stored.is_same_in_columns()))
+                        == Some(&Value::Bool(true))
+                }
+                (Test::Scale | Test::Bar, value) => matches!(value, Value::Number(_)),
                 (Test::Empty, Value::Nothing) => true,
                 (Test::Empty, Value::Text(text)) => text.is_empty(),
                 (_, Value::Nothing) => false,
-                (Test::Duplicate, value) => {
-                    comparable(value).is_some_and(|value| self.repeated(sheet, stored).contains(&value))
-                }
+                (Test::Duplicate, value) => comparable(value)
+                    .is_some_and(|value| self.repeated(sheet, stored).repeated.contains(&value)),
                 (Test::Contains, _) => {
                     rule.is_contained_in(shown.get_or_insert_with(|| self.shown(sheet, key)))
                 }
@@ -45,7 +55,49 @@ impl Values {
                 (_, value) => rule.holds_for_text(&value.show(None, sheet.locale())),
             }
         };
-        here.find(|stored| holds(stored)).map(|stored| &stored.rule.style)
+        for stored in here.filter(|stored| holds(stored)) {
+            match (stored.rule.test, value) {
+                (Test::Scale, Value::Number(number)) => {
+                    style.fill = style.fill.or_else(|| self.shade(sheet, stored, *number))
+                }
+                (Test::Bar, Value::Number(number)) => bar = bar.or_else(|| self.bar(sheet, stored, *number)),
+                _ => style.fill_in(&stored.rule.style),
+            }
+            if !stored.rule.is_open {
+                break;
+            }
+        }
+        (style, bar)
+    }
+
+    /// Returns the colour of a number in a colour scale.
+    fn shade(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<String> {
+        let all = self.repeated(sheet, stored);
+        let stops =
+            stored.rule.stops.iter().map(|stop| Some((threshold(stop.at, &all.numbers)?, rgb(&stop.color)?)));
+        let stops: Vec<(f64, [u8; 3])> = stops.collect::<Option<_>>()?;
+        let [(low, one), (high, other)] =
+            stops.windows(2).find(|two| number <= two[1].0).or(stops.windows(2).last())?
+        else {
+            return None;
+        };
+        Some(mixed(
+            *one,
+            *other,
+            if high > low { ((number - low) / (high - low)).clamp(0.0, 1.0) } else { 1.0 },
+        ))
+    }
+
+    /// Returns the bar of a number. It begins at 0, unless the rule has other numbers for its ends.
+    fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<Bar> {
+        let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.repeated(sheet, stored));
+        let (low, high) = (threshold(first.at, &all.numbers)?, threshold(last.at, &all.numbers)?);
+        let low = if first.at == Threshold::Percent(0.0) { low.min(0.0) } else { low };
+        let high = if last.at == Threshold::Percent(100.0) { high.max(0.0) } else { high };
+        let share = |number: f64| ((number - low) / (high - low)).clamp(0.0, 1.0);
+        let (zero, own) = (share(0.0), share(number));
+        let color = mixed(if number < 0.0 { [255, 0, 0] } else { rgb(&first.color)? }, [255; 3], 0.25);
+        (own != zero && own.is_finite()).then_some(Bar { from: zero.min(own), to: zero.max(own), color })
     }
 
     /// Returns the values that several cells of a rule's range have.
@@ -58,7 +110,7 @@ impl Values {
     fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, Repeated)> {
         let ranges = sheet.searched_ranges(None, || self.filled(sheet));
         let mut found: Vec<Found> = ranges.iter().map(|_| Found::default()).collect();
-        let value = |key: CellKey| comparable(&self.of(sheet, key));
+        let value = |key: CellKey| Some(self.of(sheet, key)).filter(|value| *value != Value::Nothing);
         if ranges.iter().map(CellRange::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
             for (range, found) in ranges.iter().zip(&mut found) {
                 let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
@@ -73,7 +125,7 @@ impl Values {
                 here.zip(value.iter().cycle()).for_each(|((_, found), value)| found.add(value));
             }
         }
-        ranges.into_iter().zip(found).map(|(range, found)| (range, Arc::new(found.repeated))).collect()
+        ranges.into_iter().zip(found).map(|(range, found)| (range, Arc::new(found.finish()))).collect()
     }
 }
 
@@ -81,15 +133,34 @@ impl Values {
 #[derive(Default)]
 struct Found {
     all: HashSet<String>,
-    repeated: HashSet<String>,
+    values: RangeValues,
 }
 
 impl Found {
-    fn add(&mut self, value: &str) {
-        if !self.all.insert(value.to_owned()) {
-            self.repeated.insert(value.to_owned());
+    fn add(&mut self, value: &Value) {
+        if let Value::Number(number) = value {
+            self.values.numbers.push(*number);
         }
+        self.values.repeated.extend(comparable(value).and_then(|value| self.all.replace(value)));
     }
+
+    fn finish(mut self) -> RangeValues {
+        self.values.numbers.sort_by(f64::total_cmp);
+        self.values
+    }
+}
+
+/// Returns the number of a threshold. `numbers` are those of its range, in rising order.
+fn threshold(at: Threshold, numbers: &[f64]) -> Option<f64> {
+    let between = |low: &f64, high: &f64, share: f64| low + (high - low) * share;
+    Some(match at {
+        Threshold::Number(number) => number,
+        Threshold::Percent(percent) => between(numbers.first()?, numbers.last()?, percent / 100.0),
+        Threshold::Percentile(percent) => {
+            let place = (percent / 100.0).clamp(0.0, 1.0) * numbers.len().checked_sub(1)? as f64;
+            between(numbers.get(place as usize)?, numbers.get(place.ceil() as usize)?, place.fract())
+        }
+    })
 }
 
 #[cfg(test)]
@@ -144,7 +215,7 @@ mod tests {
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();
         document.type_all(FIRST_SHEET, &cells).unwrap();
-        let rule = Rule { test: Test::Duplicate, values: Vec::new(), style: Style::default() };
+        let rule = Rule { test: Test::Duplicate, ..Rule::default() };
         let columns = |last| CellRange::between(at("A1"), at(last));
         for last in ["A1048576", "A1048576", "B1048576"] {
             document.add_rule(FIRST_SHEET, columns(last), &rule).unwrap();
@@ -152,7 +223,7 @@ mod tests {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let values = Values::default().find_repeated(sheet);
         assert_eq!(values.len(), 2, "equal areas are searched once");
-        assert!(values.iter().all(|(_, values)| values.contains("7")), "{values:?}");
+        assert!(values.iter().all(|(_, values)| values.repeated.contains("7")), "{values:?}");
         // Two of the ranges may have so many filled cells, and the third one may not.
         let key = sheet.key_at(0, 0).unwrap();
         let filled = || std::iter::repeat_n(key, SHEET_REPEATED_CELLS_MAX / 2);

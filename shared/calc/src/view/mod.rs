@@ -5,7 +5,8 @@
 //! - [`rendered`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
 //! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
 //! - `json_cells`: cells and their changes for programs.
-//! - [`chart`]: the pictures of charts.
+//! - [`chart`]: the pictures of charts. [`paper`]: printed pages. [`marks`]: what is drawn on them.
+//! - `letters`: texts that fit.
 //! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
 //! - [`validation`]: lists from which people choose the content of cells.
 //! - `fit`: the longest texts of a column. [`region`]: the table around a cell.
@@ -18,6 +19,9 @@ pub mod export;
 pub mod filter;
 mod fit;
 mod json_cells;
+mod letters;
+pub mod marks;
+pub mod paper;
 pub mod region;
 pub mod rendered;
 pub mod search;

@@ -1,7 +1,10 @@
 //! What a cell shows: its text, and how it looks. A window and a browser show the same.
 
-use rustidocs_sheet::style::{Align, Borders, VerticalAlign};
-use rustidocs_sheet::{CellKey, CellRange, Position, Sheet};
+use rustidocs_sheet::format::NumberFormat;
+use rustidocs_sheet::style::{Align, Borders, INDENT_PIXELS, VerticalAlign, is_link};
+use rustidocs_sheet::{Cell, CellKey, CellRange, Position, Sheet, Style};
+use serde::Serialize;
+use ts_rs::TS;
 
 use crate::value::{Value, Values};
 
@@ -34,7 +37,35 @@ pub struct RenderedCell {
     pub wrap: bool,
     /// Lines at the sides of the cell. A merged cell has those of its whole range.
     pub borders: Borders,
+    /// Size of the letters as a multiple of the usual one. `None` for 1.
+    pub scale: Option<f64>,
+    /// Fonts in the order in which they are tried, with commas between them.
+    pub font: Option<String>,
+    /// Distance of the text from its side, pixels.
+    pub indent: f64,
+    /// Target of its link.
+    pub link: Option<String>,
+    /// The bar behind its text.
+    pub bar: Option<Bar>,
 }
+
+/// A bar that shows how great a number is.
+#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+pub struct Bar {
+    /// Its left end, as a share of the cell's width.
+    pub from: f64,
+    /// Its right end.
+    pub to: f64,
+    /// Its colour, `#rrggbb`.
+    pub color: String,
+}
+
+/// Colour of a link without a colour of its own.
+const LINK_COLOR: &str = "#0563c1";
+
+/// Least size of a number that is made smaller to fit its cell, as a multiple of its size. A number that fits
+/// in another program's font must not become `####`.
+pub const SHRINK_MAX: f64 = 0.7;
 
 /// A number in a cell.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -49,47 +80,54 @@ impl Values {
     /// Returns the appearance of a cell. `None` if there is nothing to draw, also for a cell that a merged
     /// one covers.
     pub fn render(&self, sheet: &Sheet, key: CellKey) -> Option<RenderedCell> {
-        let style = sheet.style(key);
-        let value = self.of(sheet, key);
-        let borders = borders(sheet, key)?;
-        let chosen = self.conditional(sheet, key, &value);
-        let fill =
-            chosen.and_then(|style| style.fill.as_ref()).or(style.and_then(|style| style.fill.as_ref()));
-        let is_plain = fill.is_none() && borders == Borders::default();
-        if value == Value::Nothing && is_plain {
+        let (usual, value, borders) = (Style::default(), self.of(sheet, key), borders(sheet, key)?);
+        let own = sheet.style(key).unwrap_or(&usual);
+        let (mut style, bar) = self.conditional(sheet, key, &value);
+        let format = style.number_format.take().map(Into::into).or_else(|| sheet.shown_format(key));
+        if let (Value::Number(number), Some(code)) =
+            (&value, format.as_deref().filter(|code| code.contains('[')))
+        {
+            style.color =
+                style.color.or_else(|| Some(NumberFormat::checked(code)?.color(*number)?.to_owned()));
+        }
+        style.fill_in(&Style { borders, ..own.clone() });
+        if let Some(table) = sheet.position(key).and_then(|at| sheet.table_style(at)) {
+            // Letters for the table's colour may be unreadable on that of the cell.
+            style.fill_in(&Style {
+                color: table.color.clone().filter(|_| style.fill.is_none() || own.color.is_some()),
+                ..table
+            });
+        }
+        if value == Value::Nothing && style.fill.is_none() && style.borders == Borders::default() {
             return None;
         }
-        let align = match value {
-            Value::Number(_) => Align::Right,
-            Value::Bool(_) | Value::Error(_) => Align::Center,
-            Value::Text(_) | Value::Nothing => Align::Left,
+        let (align, number) = match (&value, &format) {
+            (Value::Number(number), None) => (Align::Right, Some(Number::Plain(*number))),
+            (Value::Number(_), Some(_)) => (Align::Right, Some(Number::Formatted)),
+            (Value::Bool(_) | Value::Error(_), _) => (Align::Center, None),
+            (Value::Text(_) | Value::Nothing, _) => (Align::Left, None),
         };
-        let format = sheet.shown_format(key);
-        let format = format.as_deref();
-        let number = match (&value, format) {
-            (Value::Number(number), None) => Some(Number::Plain(*number)),
-            (Value::Number(_), Some(_)) => Some(Number::Formatted),
-            _ => None,
-        };
-        let error = matches!(value, Value::Error(_));
-        let text = value.show(format, sheet.locale());
-        let mut rendered = RenderedCell { text, align, number, error, borders, ..RenderedCell::default() };
-        if let Some(style) = style {
-            (rendered.bold, rendered.italic) = (style.bold, style.italic);
-            (rendered.underline, rendered.strike) = (style.underline, style.strike);
-            (rendered.color, rendered.fill) = (style.color.clone(), style.fill.clone());
-            rendered.align = style.align.unwrap_or(align);
-            (rendered.vertical, rendered.wrap) = (style.vertical.unwrap_or_default(), style.wrap);
-        }
-        rendered.wrap |= rendered.text.contains('\n');
-        if let Some(style) = chosen {
-            (rendered.bold, rendered.italic) = (rendered.bold || style.bold, rendered.italic || style.italic);
-            (rendered.underline, rendered.strike) =
-                (rendered.underline || style.underline, rendered.strike || style.strike);
-            rendered.color = style.color.clone().or(rendered.color);
-            rendered.fill = style.fill.clone().or(rendered.fill);
-        }
-        Some(rendered)
+        let (text, link) = (value.show(format.as_deref(), sheet.locale()), link(sheet, key));
+        Some(RenderedCell {
+            align: own.align.unwrap_or(align),
+            number,
+            error: matches!(value, Value::Error(_)),
+            bold: style.bold,
+            italic: style.italic,
+            underline: style.underline || link.is_some() && style.color.is_none(),
+            strike: style.strike,
+            color: style.color.or_else(|| link.is_some().then(|| LINK_COLOR.to_owned())),
+            fill: style.fill,
+            vertical: own.vertical.unwrap_or_default(),
+            wrap: own.wrap && number.is_none() || text.contains('\n'),
+            borders: style.borders,
+            scale: own.size.map(|_| own.scale()),
+            font: own.family().map(fonts),
+            indent: f64::from(own.indent.unwrap_or(0)) * INDENT_PIXELS,
+            link,
+            bar,
+            text,
+        })
     }
 
     /// Returns the number of rows and columns up to the last cell that shows something.
@@ -99,6 +137,31 @@ impl Values {
             spilled.fold(sheet.used(), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)));
         Position { row, col }
     }
+}
+
+/// Returns the target of a cell's link: that of its style, or the one that is written in its `HYPERLINK`.
+pub(super) fn link(sheet: &Sheet, key: CellKey) -> Option<String> {
+    let of_formula = || {
+        let Cell::Formula(formula) = sheet.cell(key)? else { return None };
+        let (start, rest) = formula.split_once('"')?;
+        let (target, rest) = rest.split_once('"').filter(|_| start.eq_ignore_ascii_case("=HYPERLINK("))?;
+        rest.starts_with([',', ')']).then_some(target)
+    };
+    let target = sheet.style(key).and_then(|style| style.link.as_deref()).or_else(of_formula);
+    target.filter(|target| is_link(target)).map(str::to_owned)
+}
+
+/// Returns a font, and the kind of font that stands in for it. Few computers have the fonts of a file.
+pub(super) fn fonts(family: &str) -> String {
+    let is = |words: &str| words.split(' ').any(|word| family.contains(word));
+    let kind = if is("Courier Consolas Mono") {
+        "monospace"
+    } else if is("Times Georgia Cambria Garamond Palatino Book Serif") && !is("Sans") {
+        "serif"
+    } else {
+        "Arial,sans-serif"
+    };
+    format!("{family},{kind}")
 }
 
 /// Returns the lines at the sides of a cell. A merged cell has those of its first and its last cell. `None`

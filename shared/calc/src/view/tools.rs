@@ -39,6 +39,12 @@ pub struct Tools {
     pub fewer: Option<String>,
     /// The number format with one decimal more.
     pub more: Option<String>,
+    /// Size of the letters, half points. `None` for the usual one.
+    pub size: Option<u16>,
+    /// Name of the font.
+    pub font: Option<String>,
+    /// Target of the cell's link.
+    pub link: Option<String>,
 }
 
 impl Values {
@@ -64,6 +70,9 @@ impl Values {
             choice: Choice::of(format),
             fewer: with_decimals(format, number, false),
             more: with_decimals(format, number, true),
+            size: style.size,
+            font: style.font,
+            link: super::rendered::link(sheet, key),
         }
     }
 }

@@ -3,14 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_calc::{repeats_for_each, takes_array};
-use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::formula::functions::{Trait, has, repeats_for_each, takes_array};
+use rustidocs_sheet::formula::scan::{Piece, bracketed_len, scan};
 
 /// Prefixes that a file adds, the longest first.
 const PREFIXES: [&str; 4] = ["_xlfn._xlws.", "_xlfn.", "_xlws.", "_xlpm."];
 
-/// Returns a formula as people type it, with its `=`. Returns `None` if it refers to another file or to the
-/// columns of a table: such references have no address here.
+/// Returns a formula as people type it, with its `=`. Returns `None` if it refers to another file.
 pub(super) fn typed(formula: &str) -> Option<String> {
     let mut out = String::with_capacity(formula.len() + 1);
     out.push('=');
@@ -24,7 +23,13 @@ pub(super) fn typed(formula: &str) -> Option<String> {
             }
             match c {
                 '"' | '\'' => quote = Some(c),
-                '[' => return None,
+                '[' => {
+                    let is_of_table = out.ends_with(|c: char| c.is_alphanumeric() || c == '_');
+                    let (brackets, after) = rest.split_at(bracketed_len(rest).filter(|_| is_of_table)?);
+                    out.push_str(brackets);
+                    rest = after;
+                    continue;
+                }
                 _ => {}
             }
         } else if quote == Some(c) {
@@ -38,10 +43,6 @@ pub(super) fn typed(formula: &str) -> Option<String> {
     Some(with_signs(out))
 }
 
-/// Functions for which a union of ranges is the same as several arguments.
-const OF_UNIONS: [&str; 9] =
-    ["SUM", "AVERAGE", "MIN", "MAX", "COUNT", "COUNTA", "PRODUCT", "MEDIAN", "STDEV"];
-
 /// Replaces the functions by which a file writes `A1#` and `@A1:A9`, and removes the brackets of unions.
 fn with_signs(mut formula: String) -> String {
     if !["ANCHORARRAY(", "SINGLE(", "((", ",("].iter().any(|start| formula.contains(start)) {
@@ -54,7 +55,7 @@ fn with_signs(mut formula: String) -> String {
             Token::Comma => calls.last_mut().into_iter().for_each(|(.., has_comma)| *has_comma = true),
             Token::Close => {
                 let Some((function, start, has_comma)) = calls.pop() else { break };
-                let takes_union = calls.last().is_some_and(|(outer, ..)| OF_UNIONS.contains(outer));
+                let takes_union = calls.last().is_some_and(|(outer, ..)| has(outer, Trait::TakesUnion));
                 let (before, behind) = match function {
                     "ANCHORARRAY" => ("", "#"),
                     "SINGLE" => ("@(", ")"),
@@ -138,7 +139,11 @@ pub(super) fn unquoted(formula: &str) -> Option<String> {
 pub(crate) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
     let has_range =
         |formula| tokens(formula, &BTreeSet::new()).iter().any(|(_, it)| matches!(it, Token::CellRange));
-    names.iter().filter(|(_, formula)| has_range(formula)).map(|(name, _)| name.to_uppercase()).collect()
+    names
+        .iter()
+        .filter(|(_, formula)| has_range(formula) || formula.contains('['))
+        .map(|(name, _)| name.to_uppercase())
+        .collect()
 }
 
 /// Longest formula in a file, code units of UTF-16. Excel refuses a file with a longer one.
@@ -290,7 +295,7 @@ mod tests {
             typed("_xlfn._xlws.SORT(A1:A3)&\"_xlfn.\"&'it''s'!B2").as_deref(),
             Some("=SORT(A1:A3)&\"_xlfn.\"&'it''s'!B2")
         );
-        assert_eq!([typed("SUM(Table1[Amount])"), typed("'[1]Sheet1'!A1")], [None, None]);
+        assert_eq!([typed("[1]Sheet1!A1"), typed("'[1]Sheet1'!A1")], [None, None]);
     }
 
     #[test]

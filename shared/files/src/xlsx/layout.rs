@@ -21,6 +21,9 @@ use crate::package::{Package, attribute, flag, number};
 /// Most columns with one width. Some programs write the width of all unused columns.
 const EQUAL_COLUMNS_MAX: usize = 1_000;
 
+/// Greatest height of a row with one line of usual letters, points.
+const PLAIN_POINTS_MAX: f64 = 17.0;
+
 /// The parts of a sheet beside its values.
 #[derive(Default)]
 pub(super) struct Layout {
@@ -30,9 +33,13 @@ pub(super) struct Layout {
     /// Numbers of frozen rows and columns.
     pub(super) frozen: Position,
     pub(super) merges: Vec<CellRange>,
-    /// True if the part must be read again: for conditional formats, and for lists to choose from.
+    /// True if the part must be read again: for conditional formats, lists to choose from, and settings.
     pub(super) has_rules: bool,
     pub(super) has_lists: bool,
+    pub(super) has_settings: bool,
+    pub(super) hides_grid: bool,
+    /// Width of the columns that have none of their own, digits.
+    pub(super) usual_width: Option<f64>,
     /// Levels of grouped rows, and of grouped columns.
     levels: [Levels; 2],
     pub(super) arrays: Arrays,
@@ -78,10 +85,20 @@ impl Layout {
             }
             "conditionalFormatting" => self.has_rules = true,
             "dataValidation" => self.has_lists = true,
-            "hyperlink" => losses.add(Lost::Links, 1),
-            "autoFilter" => losses.add(Lost::Filters, 1),
+            "sheetFormatPr" => self.usual_width = number(element, "defaultColWidth"),
+            "sparkline" => losses.add(Lost::Sparklines, 1),
+            "brk" => losses.add(Lost::PageDetails, 1),
+            "oleObject" => losses.add(Lost::Objects, 1),
+            "oddHeader" | "oddFooter" => losses.add(Lost::Headers, 1),
+            name if super::settings::ELEMENTS.contains(&name) => self.has_settings = true,
             "sheetProtection" if flag(element, "sheet") => losses.add(Lost::Protection, 1),
             "sheetView" => {
+                let is_off = |name| matches!(attribute(element, name).as_deref(), Some("0" | "false"));
+                self.hides_grid |= is_off("showGridLines");
+                losses.add(
+                    Lost::SheetDetails,
+                    usize::from(is_off("showZeros") || flag(element, "rightToLeft")),
+                );
                 let first = attribute(element, "topLeftCell").and_then(|name| Position::named(&name));
                 self.in_view = first.unwrap_or_default();
             }
@@ -131,7 +148,9 @@ impl Layout {
         let row = number::<usize>(element, "r").map_or(following, |row| row.saturating_sub(1));
         self.next = Position { row, col: 0 };
         self.group(element, Axis::Row, row, usize::from(row < SHEET_ROWS_MAX));
-        let height = number::<f64>(element, "ht").filter(|_| flag(element, "customHeight"));
+        // Programs also write the heights that they have found for large letters and for several lines.
+        let height = number::<f64>(element, "ht")
+            .filter(|points| flag(element, "customHeight") || *points > PLAIN_POINTS_MAX);
         let style = number(element, "s").filter(|style| *style > 0 && flag(element, "customFormat"));
         self.add_lines(ImportedDimension {
             range: DimensionRange { axis: Axis::Row, at: row, count: usize::from(row < SHEET_ROWS_MAX) },
@@ -146,8 +165,10 @@ impl Layout {
         let end = number::<usize>(element, "max").unwrap_or(first + 1).min(SHEET_COLS_MAX);
         let count = end.saturating_sub(first);
         self.group(element, Axis::Col, first, count);
-        let width = number::<f64>(element, "width")
-            .filter(|_| flag(element, "customWidth") && count <= EQUAL_COLUMNS_MAX);
+        let width = number::<f64>(element, "width").filter(|digits| {
+            (flag(element, "customWidth") || digits * DIGIT_PIXELS > Axis::Col.usual_size())
+                && count <= EQUAL_COLUMNS_MAX
+        });
         self.add_lines(ImportedDimension {
             range: DimensionRange { axis: Axis::Col, at: first, count },
             size: width.map(|digits| (digits * DIGIT_PIXELS).round()),

@@ -3,7 +3,7 @@
 use calamine::{BorderStyle, Color, FillPattern, HorizontalAlignment};
 use rust_xlsxwriter::{Format, FormatAlign, FormatBorder, FormatUnderline};
 use rustidocs_sheet::Locale;
-use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style, VerticalAlign};
+use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style, USUAL_SIZE, VerticalAlign};
 
 /// Longest number format that is read, bytes.
 const FORMAT_BYTES_MAX: usize = 200;
@@ -20,6 +20,7 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
         (style.bold, style.italic) = (font.is_bold(), font.is_italic());
         (style.underline, style.strike) = (font.has_underline(), font.has_strikethrough());
         style.color = font.color.filter(|color| !color.is_black()).map(hex);
+        (style.font, style.size) = usual_font(font.name.clone(), font.size);
     }
     if let Some(fill) = theirs.fill.as_ref().filter(|fill| fill.pattern == FillPattern::Solid) {
         style.fill = fill.get_color().map(hex);
@@ -37,6 +38,7 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
             _ => None,
         };
         style.wrap = alignment.wrap_text;
+        style.indent = alignment.indent.filter(|steps| *steps > 0);
     }
     if let Some(borders) = &theirs.borders {
         let [top, right, bottom, left] =
@@ -53,6 +55,29 @@ pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
         };
     }
     style
+}
+
+/// Returns the font and the size of a style, from a name and points. The usual ones of files are ours.
+pub(crate) fn usual_font(name: Option<String>, points: Option<f64>) -> (Option<String>, Option<u16>) {
+    let name =
+        name.filter(|name| name.len() <= 64 && !matches!(&name[..], "Calibri" | "Aptos Narrow" | "Aptos"));
+    (name, points.map(|points| (points * 2.0).round() as u16).filter(|size| *size != USUAL_SIZE && *size > 0))
+}
+
+/// Returns true if a style has parts that are not kept.
+pub(super) fn has_more(theirs: &calamine::Style) -> bool {
+    let is_turned = |it: &calamine::Alignment| {
+        !matches!(it.text_rotation, calamine::TextRotation::None | calamine::TextRotation::Degrees(0))
+    };
+    theirs.alignment.as_ref().is_some_and(is_turned)
+        || theirs
+            .fill
+            .as_ref()
+            .is_some_and(|fill| !matches!(fill.pattern, FillPattern::None | FillPattern::Solid))
+        || theirs
+            .borders
+            .as_ref()
+            .is_some_and(|all| border(&all.diagonal_down).or(border(&all.diagonal_up)).is_some())
 }
 
 fn border(theirs: &calamine::Border) -> Option<Border> {
@@ -107,6 +132,15 @@ pub(super) fn write(style: &Style) -> Format {
             VerticalAlign::Bottom => FormatAlign::Bottom,
         });
     }
+    if let Some(font) = style.family() {
+        format = format.set_font_name(font);
+    }
+    if style.size.is_some() {
+        format = format.set_font_size(style.scale() * f64::from(USUAL_SIZE) / 2.0);
+    }
+    if let Some(steps) = style.indent {
+        format = format.set_indent(steps);
+    }
     if style.wrap {
         format = format.set_text_wrap();
     }
@@ -145,7 +179,7 @@ fn line(border: &Border) -> FormatBorder {
 }
 
 /// Reads `#rrggbb`. A document may have any text there.
-fn rgb(color: &str) -> Option<rust_xlsxwriter::Color> {
+pub(super) fn rgb(color: &str) -> Option<rust_xlsxwriter::Color> {
     let digits = color.strip_prefix('#').filter(|digits| digits.len() == 6)?;
     u32::from_str_radix(digits, 16).ok().map(rust_xlsxwriter::Color::RGB)
 }

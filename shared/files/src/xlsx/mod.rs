@@ -6,11 +6,14 @@
 //!   `notes`: notes on cells. `shared_formulas`: formulas that were filled into many cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
 //! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: ranges.
-//! - `scope`: tables, and names of one sheet.
-//! - `charts`, `rules` (conditional formats) and `lists` (to choose from): each in both directions.
+//! - `scope`: names of one sheet, and references to several sheets. `theme`: colours.
+//! - `drawings` (pictures, text boxes), `charts`, `tables`, `filters`, `settings` (of sheets, and links),
+//!   `rules` (conditional formats) and `lists` (to choose from): each in both directions.
 
 mod address;
 mod charts;
+mod drawings;
+mod filters;
 pub(crate) mod formula;
 mod layout;
 mod lists;
@@ -19,18 +22,22 @@ mod notes;
 mod read;
 mod rules;
 pub(crate) mod scope;
+mod settings;
 mod shared_formulas;
+mod tables;
+mod theme;
 mod write;
 
+pub(super) use look::usual_font;
 pub(super) use read::{cell, read};
 pub(super) use write::write;
 
 /// Width of a digit and its share of a cell's margins, pixels. Files count the width of a column in digits of
 /// their own font. Ours is larger, and a number that fits there must fit here.
-const DIGIT_PIXELS: f64 = 8.5;
+pub(crate) const DIGIT_PIXELS: f64 = 8.5;
 
 /// Pixels of a row for each point of its height in a file. So a row of 15 points has our usual height.
-const POINT_PIXELS: f64 = 26.0 / 15.0;
+pub(crate) const POINT_PIXELS: f64 = 26.0 / 15.0;
 
 /// Width of a digit in the usual font of a file, pixels.
-const THEIR_DIGIT_PIXELS: f64 = 7.0;
+pub(crate) const THEIR_DIGIT_PIXELS: f64 = 7.0;

@@ -1,19 +1,22 @@
 //! Reads a file.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Cursor;
 
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Locale, Position, Style, Typed};
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::rules::{Operand, Test};
+use rustidocs_sheet::{Axis, Locale, Position, Style, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
 use super::layout::{self, Layout};
 use super::scope::Scope;
 use super::shared_formulas::SharedFormulas;
-use super::{charts, formula, lists, look, notes, rules};
+use super::theme::Theme;
+use super::{DIGIT_PIXELS, drawings, formula, lists, look, notes, rules, settings, tables};
 use crate::losses::{Losses, Lost};
-use crate::package::{Package, attribute, damaged};
+use crate::package::{Package, attribute, damaged, flag};
 use crate::{FileError, date_time};
 
 /// Days between the first days of the two calendars that files use.
@@ -21,7 +24,7 @@ const DAYS_UNTIL_1904: f64 = 1_462.0;
 
 /// Parts of a file that are not kept, by the beginnings of their paths.
 const LOST_PARTS: [(&str, Lost); 3] = [
-    ("xl/media/", Lost::Pictures),
+    ("xl/richData/richValueRel.xml", Lost::Pictures),
     ("xl/pivotTables/pivotTable", Lost::PivotTables),
     ("xl/vbaProject", Lost::Macros),
 ];
@@ -41,9 +44,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Ok(())
     })?;
     losses.add(Lost::RichTexts, rich_texts);
-    let (main, parts) = sheet_parts(&mut package)?;
+    let ((main, parts, iterates), theme) = (sheet_parts(&mut package)?, Theme::read(&mut package)?);
     let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
-    let (mut book, mut fonts, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
+    let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
@@ -53,14 +56,18 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         if sheet.typ != SheetType::WorkSheet {
             continue;
         }
-        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
         let mut layout = layout::read(&mut package, &part, &mut losses)?;
-        scope.read_tables(&mut package, place, &part)?;
         let notes = notes::read(&mut package, &part, &mut losses)?;
         let is_1904 = workbook.has_1904_epoch();
         let mut reader = workbook.worksheet_cells_reader(&sheet.name).map_err(refused)?;
         if book.styles.is_empty() {
-            fonts = other_fonts(reader.styles());
+            detailed = reader
+                .styles()
+                .iter()
+                .zip(0..)
+                .filter(|(style, _)| look::has_more(style))
+                .map(|(_, at)| at)
+                .collect();
             book.styles = reader.styles().iter().map(|style| look::read(style, locale)).collect();
         }
         let (mut cells, mut shared) = (Vec::new(), SharedFormulas::default());
@@ -76,15 +83,28 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         losses.add(Lost::Formulas, shared.finish(&mut cells));
         let groups = layout.take_groups(&mut losses);
-        let Layout { mut styles, mut lines, merges, frozen, has_rules, has_lists, arrays, .. } = layout;
+        let Layout {
+            mut styles,
+            mut lines,
+            merges,
+            frozen,
+            has_rules,
+            has_lists,
+            has_settings,
+            hides_grid,
+            usual_width,
+            arrays,
+            ..
+        } = layout;
         all_arrays.push((place, arrays));
-        losses.add(Lost::Fonts, usize::from(styles.iter().any(|(_, style)| fonts.contains(style))));
+        losses.add(Lost::CellDetails, usize::from(styles.iter().any(|(_, style)| detailed.contains(style))));
         // Many programs write a style where nothing is special.
-        let is_plain = |style: usize| book.styles.get(style).is_none_or(|style| *style == Style::default());
+        let is_plain =
+            |style: usize| book.styles.get(style).is_none_or(|style| Some(style) == book.styles.first());
         lines.iter_mut().for_each(|lines| lines.style = lines.style.filter(|style| !is_plain(*style)));
         let has_line_styles = lines.iter().any(|lines| lines.style.is_some());
         styles.retain(|(_, style)| has_line_styles || !is_plain(*style));
-        let name = sheet.name;
+        let (name, hidden) = (sheet.name, sheet.visible != SheetVisible::Visible);
         let mut sheet = ImportedSheet {
             name,
             cells,
@@ -96,26 +116,48 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             notes,
             ..ImportedSheet::default()
         };
+        (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, hides_grid);
+        sheet.properties.iterates = iterates && book.sheets.is_empty();
+        if has_settings {
+            settings::read(&mut package, &part, &theme, &mut sheet, &mut book.styles, &mut losses)?;
+        }
+        tables::read(&mut package, (place, &part), &theme, &mut sheet, &mut scope, &mut losses)?;
         if has_rules {
-            sheet.rules = rules::read(&mut package, &part, &mut losses)?;
+            sheet.rules = rules::read(&mut package, &part, &theme, &mut losses)?;
         }
         if has_lists {
             sheet.lists = lists::read(&mut package, &part, &mut losses)?;
         }
-        sheet.charts = charts::read(&mut package, &part, &sheet, &mut losses)?;
+        add_usual(&mut sheet, &book.styles, usual_width);
+        sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut losses)?;
         book.sheets.push(sheet);
     }
-    let charts = book.sheets.iter().map(|sheet| sheet.charts.len()).sum();
+    let charts =
+        book.sheets.iter().flat_map(|sheet| &sheet.charts).filter(|chart| chart.kind.draws_cells()).count();
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
-    losses.add(Lost::Tables, scope.tables());
     let (names, others) = scope.define(Scope::read_names(&mut package, &main)?);
     losses.add(Lost::Names, others);
     let (has_values, ranges) = (book.has_values(), formula::names_of_ranges(&names));
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
-            let typed = scope.typed(stored, (Some(place), Some(at)))?;
-            Some(if arrays.has(at) { typed } else { formula::intersected(&typed, &ranges) })
+            let plain = scope.typed(stored, (Some(place), Some(at)))?;
+            let meant = if arrays.has(at) { plain.clone() } else { formula::intersected(&plain, &ranges) };
+            // Only an address can have `@` before it.
+            if scope.tables.is_empty() || meant != plain {
+                Some(meant)
+            } else {
+                scope.with_tables(stored, (Some(place), Some(at)))
+            }
         };
+        let before = sheet.rules.len();
+        sheet.rules.retain_mut(|(range, rule)| match (rule.test, &mut rule.values[..]) {
+            (Test::Formula, [Operand::Text(text)]) => {
+                let first = Position { row: range.first_row, col: range.first_col };
+                scope.typed(text, (Some(place), Some(first))).map(|typed| *text = typed).is_some()
+            }
+            _ => true,
+        });
+        losses.add(Lost::ConditionalFormats, before - sheet.rules.len());
         losses.add(Lost::Formulas, type_formulas(&mut sheet.cells, typed, has_values));
         (sheet.arrays, sheet.dynamic_arrays) =
             (arrays.spill(&mut sheet.cells, &mut losses), arrays.dynamic());
@@ -124,25 +166,57 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Returns the positions of the styles with another font, or another size of letters, than the first one.
-fn other_fonts(styles: &[calamine::Style]) -> BTreeSet<usize> {
-    let usual = styles.first().and_then(|style| style.font.as_ref());
-    let is_other = |style: &calamine::Style| {
-        let Some((font, usual)) = style.font.as_ref().zip(usual) else { return false };
-        font.name.is_some() && font.name != usual.name || font.size.is_some() && font.size != usual.size
+/// Adds what a file says of all cells: their font, and the width of columns. Also adds the heights of rows
+/// with large letters, which libraries leave to the program that shows the file.
+fn add_usual(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
+    let lines = |axis, at, count, size, style| ImportedDimension {
+        range: DimensionRange { axis, at, count },
+        size,
+        hidden: false,
+        style,
     };
-    let others = styles.iter().enumerate().filter(|(_, style)| is_other(style));
-    others.map(|(at, _)| at).collect()
+    let mut scales = BTreeMap::new();
+    for (at, scale) in sheet
+        .styles
+        .iter()
+        .filter_map(|(at, style)| Some((at, styles.get(*style)?.scale())))
+        .filter(|(_, scale)| *scale > 1.2)
+    {
+        scales.entry(at.row).and_modify(|most: &mut f64| *most = most.max(scale)).or_insert(scale);
+    }
+    let mut widths: BTreeSet<usize> =
+        sheet.cells.iter().filter(|_| width.is_some()).map(|cell| cell.at.col).collect();
+    for own in sheet.lines.iter().filter(|own| own.size.is_some()).map(|own| own.range) {
+        match own.axis {
+            Axis::Row => drop(scales.remove(&own.at)),
+            Axis::Col => widths.retain(|col| !(own.at..own.at + own.count).contains(col)),
+        }
+    }
+    let width = width
+        .map(|digits| (digits * DIGIT_PIXELS).round())
+        .filter(|pixels| (pixels / Axis::Col.usual_size() - 0.85).abs() > 0.2);
+    sheet.lines.extend(
+        widths.into_iter().filter(|_| width.is_some()).map(|col| lines(Axis::Col, col, 1, width, None)),
+    );
+    sheet.lines.extend(
+        scales.into_iter().map(|(row, scale)| {
+            lines(Axis::Row, row, 1, Some((scale * Axis::Row.usual_size()).round()), None)
+        }),
+    );
+    if styles.first().is_some_and(|usual| *usual != Style::default()) {
+        sheet.lines.insert(0, lines(Axis::Col, 0, Axis::Col.count(), None, Some(0)));
+    }
 }
 
-/// Returns the path of the workbook, and those of the sheets in their order.
-fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>), FileError> {
+/// Returns the path of the workbook, those of the sheets in their order, and true if it iterates.
+fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>, bool), FileError> {
     let whole = package.relations("")?;
     let workbook = whole.into_iter().find(|relation| relation.kind == "officeDocument");
     let workbook = workbook.ok_or(FileError::Unknown)?.target;
     let relations = package.relations(&workbook)?;
-    let mut parts = Vec::new();
+    let (mut parts, mut iterates) = (Vec::new(), false);
     package.elements(&workbook, |element| {
+        iterates |= element.local_name().as_ref() == "calcPr" && flag(element, "iterate");
         if element.local_name().as_ref() == "sheet" {
             let id = attribute(element, "id").unwrap_or_default();
             let part = relations.iter().find(|relation| relation.id == id);
@@ -150,7 +224,7 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>), FileE
         }
         Ok(())
     })?;
-    Ok((workbook, parts))
+    Ok((workbook, parts, iterates))
 }
 
 /// Makes a cell from what calamine has read. `has_1904_epoch` tells the calendar of the file.

@@ -1,76 +1,94 @@
 //! Conditional formats in both directions (ECMA-376 part 1, `cfRule` and `dxf`).
 
 use rust_xlsxwriter::{
-    ConditionalFormatBlank, ConditionalFormatCell, ConditionalFormatCellRule as Compare,
-    ConditionalFormatDuplicate, ConditionalFormatText, ConditionalFormatTextRule, Formula, Worksheet,
-    XlsxError,
+    ConditionalFormat2ColorScale, ConditionalFormat3ColorScale, ConditionalFormatBlank,
+    ConditionalFormatCell, ConditionalFormatCellRule as Compare, ConditionalFormatDataBar,
+    ConditionalFormatDuplicate, ConditionalFormatFormula, ConditionalFormatText, ConditionalFormatTextRule,
+    ConditionalFormatType, Formula, Worksheet, XlsxError,
 };
-use rustidocs_sheet::rules::{Operand, Rule, Test};
-use rustidocs_sheet::{CellRange, Style};
+use rustidocs_sheet::formula::{absolute, shift};
+use rustidocs_sheet::rules::{Operand, Rule, Stop, Test, Threshold};
+use rustidocs_sheet::style::{Border, BorderLine, Borders};
+use rustidocs_sheet::{CellRange, Position, Style};
 use shared::limits::SHEET_RULES_MAX;
 
 use super::address::{corners, ranges};
+use super::theme::Theme;
 use super::{formula, look};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag, number};
 
-/// Reads the rules of a part with a sheet, the strongest first.
+/// Most cells of a rule whose formula reads all of them for each one.
+const COMPARED_CELLS_MAX: usize = 2_000;
+
+/// Reads the rules of a part with a sheet, the strongest first. Their formulas are still those of the file.
 pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
+    theme: &Theme,
     losses: &mut Losses,
 ) -> Result<Vec<(CellRange, Rule)>, FileError> {
     let mut styles = Vec::new();
-    package.trees("xl/styles.xml", &["dxf"], |theirs| styles.push(theirs))?;
-    let mut found: Vec<(i64, CellRange, Rule, bool)> = Vec::new();
+    package.trees("xl/styles.xml", &["dxf"], |theirs| styles.push(style(&theirs, theme)))?;
+    let mut found: Vec<(i64, CellRange, Rule)> = Vec::new();
     package.trees(sheet, &["conditionalFormatting"], |group| {
-        let ranges = ranges(&group.attribute("sqref").unwrap_or_default());
+        // Excel has a second form for formulas with other sheets, with more elements.
+        let ranges = ranges(&group.attribute("sqref").unwrap_or_else(|| group.texts("sqref")));
+        let Some(all) = ranges.iter().copied().reduce(|one, other| one.and(&other)) else { return };
         for theirs in group.all("cfRule") {
             // Without a priority, it only has more details of another rule.
             let Some(priority) = number(&theirs.start, "priority") else { continue };
-            // Here a rule has one range, and would miss a value that is repeated in another one.
-            let fits = |rule: &Rule| ranges.len() == 1 || !ranges.is_empty() && rule.test != Test::Duplicate;
-            let look = number(&theirs.start, "dxfId").and_then(|at: usize| styles.get(at));
-            let Some((look, rule)) = look.and_then(|look| Some((look, rule(theirs, look).filter(fits)?)))
-            else {
+            let look = number(&theirs.start, "dxfId").and_then(|at: usize| styles.get(at).cloned());
+            let look = look.or_else(|| Some(style(theirs.child("dxf")?, theme))).unwrap_or_default();
+            let Some(rule) = rule(theirs, &ranges, all, theme) else {
                 losses.add(Lost::ConditionalFormats, 1);
                 continue;
             };
-            let has_border = look
-                .all("border")
-                .iter()
-                .flat_map(|all| &all.children)
-                .any(|side| side.attribute("style").is_some());
-            losses.add(Lost::RuleDetails, usize::from(has_border || look.child("numFmt").is_some()));
-            let stops = flag(&theirs.start, "stopIfTrue");
-            found.extend(ranges.iter().map(|range| (priority, *range, rule.clone(), stops)));
+            let rule = Rule { style: look, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
+            // Here a rule has one range, and a scale compares only its cells.
+            losses.add(Lost::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
+            found.extend(
+                ranges.iter().filter_map(|range| Some((priority, *range, moved(&rule, all, *range)?))),
+            );
         }
     })?;
     found.sort_by_key(|(priority, ..)| *priority);
     losses.add(Lost::ConditionalFormats, found.len().saturating_sub(SHEET_RULES_MAX));
-    found.truncate(SHEET_RULES_MAX);
-    // In a file, a weaker rule adds to the style of a stronger one. Here only the stronger one counts.
-    for (place, (_, range, rule, stops)) in found.iter().enumerate() {
-        let mut weaker = found[place + 1..].iter().filter(|(_, other, ..)| !stops && range.touches(other));
-        losses.add(
-            Lost::RuleDetails,
-            usize::from(weaker.any(|(_, _, other, _)| adds_to(&other.style, &rule.style))),
-        );
+    Ok(found.into_iter().take(SHEET_RULES_MAX).map(|(_, range, rule)| (range, rule)).collect())
+}
+
+/// Returns a rule for one of its ranges. Its formula was written for the first cell of all of them.
+fn moved(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
+    let (Test::Formula, [Operand::Text(formula)]) = (rule.test, &rule.values[..]) else {
+        return Some(rule.clone());
+    };
+    let formula =
+        shift(formula, (own.first_row - all.first_row) as isize, (own.first_col - all.first_col) as isize)
+            .ok()?;
+    Some(Rule { values: vec![Operand::Text(formula)], ..rule.clone() })
+}
+
+/// Reads the condition of a rule. `all` is the smallest range that has all its ranges.
+fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -> Option<Rule> {
+    let (kind, operator) = (theirs.attribute("type")?, theirs.attribute("operator").unwrap_or_default());
+    if let Some((test, element)) = [(Test::Scale, "colorScale"), (Test::Bar, "dataBar")]
+        .into_iter()
+        .find_map(|(test, name)| Some((test, theirs.child(name)?)))
+    {
+        let colors: Vec<&Element> =
+            element.children.iter().filter(|it| matches!(it.name(), "color" | "fillColor")).collect();
+        let stop = |(at, color): (&Element, &&Element)| {
+            Some(Stop { at: threshold(at)?, color: theme.of_cell(color)? })
+        };
+        let stops =
+            element.all("cfvo").into_iter().zip(colors.iter().cycle()).map(stop).collect::<Option<_>>()?;
+        return Some(Rule { test, stops, ..Rule::default() });
     }
-    Ok(found.into_iter().map(|(_, range, rule, _)| (range, rule)).collect())
-}
-
-fn adds_to(weaker: &Style, stronger: &Style) -> bool {
-    let set =
-        |it: &Style| [it.bold, it.italic, it.underline, it.strike, it.color.is_some(), it.fill.is_some()];
-    set(weaker).into_iter().zip(set(stronger)).any(|(weaker, stronger)| weaker && !stronger)
-}
-
-fn rule(theirs: &Element, look: &Element) -> Option<Rule> {
-    let style = style(look)?;
-    let test = match (&*theirs.attribute("type")?, &*theirs.attribute("operator").unwrap_or_default()) {
+    let formulas: Vec<&Element> =
+        theirs.children.iter().filter(|it| matches!(it.name(), "formula" | "f")).collect();
+    let test = match (&*kind, &*operator) {
         ("cellIs", "greaterThan") => Test::Greater,
         ("cellIs", "greaterThanOrEqual") => Test::AtLeast,
         ("cellIs", "lessThan") => Test::Less,
@@ -80,14 +98,101 @@ fn rule(theirs: &Element, look: &Element) -> Option<Rule> {
         ("cellIs", "notEqual") => Test::Other,
         ("containsText", _) => Test::Contains,
         ("containsBlanks", _) => Test::Empty,
-        ("duplicateValues", _) => Test::Duplicate,
-        _ => return None,
+        ("duplicateValues", _) if ranges.len() == 1 => Test::Duplicate,
+        _ => Test::Formula,
     };
-    let values = match test {
-        Test::Contains => vec![Operand::Text(theirs.attribute("text").filter(|text| is_literal(text))?)],
-        _ => theirs.all("formula").into_iter().take(test.values()).map(operand).collect::<Option<_>>()?,
+    let values: Option<Vec<Operand>> = match test {
+        Test::Formula => None,
+        Test::Contains => {
+            theirs.attribute("text").filter(|text| is_literal(text)).map(|text| vec![Operand::Text(text)])
+        }
+        _ => formulas.iter().take(test.values()).map(|it| operand(it)).collect(),
     };
-    Some(Rule { test, values, style })
+    match values.map(|values| Rule { test, values, ..Rule::default() }).filter(Rule::is_complete) {
+        None => {
+            let formula = as_formula(theirs, (&kind, &operator), &formulas, ranges, all)?;
+            Some(Rule { test: Test::Formula, values: vec![Operand::Text(formula)], ..Rule::default() })
+        }
+        plain => plain,
+    }
+}
+
+/// Returns a formula that is true where a rule holds.
+fn as_formula(
+    theirs: &Element,
+    (kind, operator): (&str, &str),
+    formulas: &[&Element],
+    ranges: &[CellRange],
+    all: CellRange,
+) -> Option<String> {
+    let cell = Position { row: all.first_row, col: all.first_col }.name();
+    let part = |at: usize| formulas.get(at).map(|formula| formula.text.trim());
+    let fixed: Vec<String> = ranges.iter().filter_map(|range| absolute(&range.name()).ok()).collect();
+    let small = (all.cells() <= COMPARED_CELLS_MAX).then_some(&fixed);
+    let signs = [
+        ("greaterThan", ">"),
+        ("greaterThanOrEqual", ">="),
+        ("lessThan", "<"),
+        ("lessThanOrEqual", "<="),
+        ("equal", "="),
+        ("notEqual", "<>"),
+    ];
+    Some(match (kind, operator) {
+        ("cellIs", "between" | "notBetween") => {
+            let inside = format!("AND({cell}>=MIN({0},{1}),{cell}<=MAX({0},{1}))", part(0)?, part(1)?);
+            if operator == "between" { inside } else { format!("NOT({inside})") }
+        }
+        ("cellIs", _) => {
+            format!("{cell}{}({})", signs.iter().find(|(name, _)| *name == operator)?.1, part(0)?)
+        }
+        ("duplicateValues" | "uniqueValues", _) => {
+            let counts: Vec<String> = small?.iter().map(|range| format!("COUNTIF({range},{cell})")).collect();
+            format!(
+                "AND({cell}<>\"\",{}{}1)",
+                counts.join("+"),
+                if kind == "uniqueValues" { "=" } else { ">" }
+            )
+        }
+        ("top10", _) => {
+            let ([range], rank) = (&small?[..], number::<u32>(&theirs.start, "rank")?) else { return None };
+            let rank = if flag(&theirs.start, "percent") {
+                format!("MAX(1,INT(COUNT({range})*{rank}/100))")
+            } else {
+                format!("MIN({rank},COUNT({range}))")
+            };
+            let test = if flag(&theirs.start, "bottom") { "<=SMALL" } else { ">=LARGE" };
+            format!("AND(ISNUMBER({cell}),{cell}{test}({range},{rank}))")
+        }
+        ("aboveAverage", _) if theirs.attribute("stdDev").is_none() => {
+            let sign = if matches!(theirs.attribute("aboveAverage").as_deref(), Some("0" | "false")) {
+                "<"
+            } else {
+                ">"
+            };
+            let equal = if flag(&theirs.start, "equalAverage") { "=" } else { "" };
+            format!("AND(ISNUMBER({cell}),{cell}{sign}{equal}AVERAGE({}))", small?.join(","))
+        }
+        // Each of the others comes with a formula that means the same.
+        _ => part(0)?.to_owned(),
+    })
+}
+
+fn threshold(theirs: &Element) -> Option<Threshold> {
+    let value = || {
+        theirs
+            .attribute("val")
+            .unwrap_or_else(|| theirs.texts("f"))
+            .parse()
+            .ok()
+            .filter(|it: &f64| it.is_finite())
+    };
+    Some(match &*theirs.attribute("type")? {
+        "min" | "autoMin" => Threshold::Percent(0.0),
+        "max" | "autoMax" => Threshold::Percent(100.0),
+        "percent" => Threshold::Percent(value()?),
+        "percentile" => Threshold::Percentile(value()?),
+        _ => Threshold::Number(value()?),
+    })
 }
 
 /// Returns true if a text has none of the wildcards of a file.
@@ -106,27 +211,34 @@ fn operand(theirs: &Element) -> Option<Operand> {
     }
 }
 
-/// Reads letters and colours. `None` if it has none of them, or a colour of the file's theme.
-fn style(theirs: &Element) -> Option<Style> {
-    let color = |color: Option<&Element>| match color {
-        None => Some(None),
-        Some(color) => {
-            let argb = u32::from_str_radix(&color.attribute("rgb")?, 16).ok()?;
-            Some(Some(format!("#{:06x}", argb & 0xff_ffff)))
-        }
-    };
+/// Reads letters, colours, borders and the number format.
+fn style(theirs: &Element, theme: &Theme) -> Style {
     let of_font = |name| theirs.child("font")?.child(name);
     let is_on = |set: &Element| !matches!(set.attribute("val").as_deref(), Some("0" | "false" | "none"));
     let [bold, italic, underline, strike] =
         ["b", "i", "u", "strike"].map(|name| of_font(name).is_some_and(is_on));
-    // A plain fill is the background colour here, but the foreground colour in the style of a cell.
-    let fill = color(theirs.all("bgColor").pop())?;
-    let style =
-        Style { bold, italic, underline, strike, color: color(of_font("color"))?, fill, ..Style::default() };
-    (style != Style::default()).then_some(style)
+    let [top, right, bottom, left] = ["top", "right", "bottom", "left"].map(|side| {
+        let side = theirs.child("border")?.child(side).filter(|side| side.attribute("style").is_some())?;
+        Some(Border {
+            line: BorderLine::Thin,
+            color: side.child("color").and_then(|color| theme.of_cell(color)),
+        })
+    });
+    Style {
+        bold,
+        italic,
+        underline,
+        strike,
+        color: of_font("color").and_then(|color| theme.of_cell(color)),
+        // A plain fill is the background colour here, but the foreground colour in the style of a cell.
+        fill: theirs.all("bgColor").pop().and_then(|color| theme.of_cell(color)),
+        borders: Borders { top, right, bottom, left },
+        number_format: theirs.child("numFmt").and_then(|format| format.attribute("formatCode")),
+        ..Style::default()
+    }
 }
 
-/// Writes the rules of a sheet. The first one that holds for a cell counts.
+/// Writes the rules of a sheet, the strongest first.
 pub(super) fn write(out: &mut Worksheet, rules: &[(CellRange, Rule)], losses: &mut Losses) {
     for (range, rule) in rules {
         let written = write_rule(out, *range, rule);
@@ -144,12 +256,26 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
     };
     let (first_row, first_col, last_row, last_col) = corners(range);
     // The kinds of rules have the same methods, but no trait for them.
-    macro_rules! add {
-        ($theirs:expr) => {{
-            let theirs = $theirs.set_format(look::write(&rule.style)).set_stop_if_true(true);
-            Some(out.add_conditional_format(first_row, first_col, last_row, last_col, &theirs).map(drop))
-        }};
+    macro_rules! put {
+        ($theirs:expr) => {
+            Some(out.add_conditional_format(first_row, first_col, last_row, last_col, &$theirs).map(drop))
+        };
     }
+    macro_rules! add {
+        ($theirs:expr) => {
+            put!($theirs.set_format(look::write(&rule.style)).set_stop_if_true(!rule.is_open))
+        };
+    }
+    let stop = |stop: &Stop| {
+        let (kind, value) = match stop.at {
+            Threshold::Percent(0.0) => (ConditionalFormatType::Lowest, 0.0),
+            Threshold::Percent(100.0) => (ConditionalFormatType::Highest, 0.0),
+            Threshold::Percent(value) => (ConditionalFormatType::Percent, value),
+            Threshold::Percentile(value) => (ConditionalFormatType::Percentile, value),
+            Threshold::Number(value) => (ConditionalFormatType::Number, value),
+        };
+        Some((kind, value, look::rgb(&stop.color)?))
+    };
     let comparison = match (rule.test, &rule.values[..]) {
         (Test::Greater, _) => Compare::GreaterThan(value(0)?),
         (Test::AtLeast, _) => Compare::GreaterThanOrEqualTo(value(0)?),
@@ -163,7 +289,39 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
                 ConditionalFormatText::new().set_rule(ConditionalFormatTextRule::Contains(text.clone()))
             );
         }
-        (Test::Contains, _) => return None,
+        (Test::Formula, [Operand::Text(text)])
+            if formula::can_be_written(text) && !text.contains(['[', '@']) =>
+        {
+            return add!(ConditionalFormatFormula::new().set_rule(text.as_str()));
+        }
+        (Test::Contains | Test::Formula, _) => return None,
+        (Test::Scale | Test::Bar, _) => {
+            return match (rule.test, &rule.stops.iter().map(stop).collect::<Option<Vec<_>>>()?[..]) {
+                (Test::Bar, [low, high]) => put!(
+                    ConditionalFormatDataBar::new()
+                        .set_minimum(low.0, low.1)
+                        .set_maximum(high.0, high.1)
+                        .set_fill_color(low.2)
+                ),
+                (_, [low, high]) => put!(
+                    ConditionalFormat2ColorScale::new()
+                        .set_minimum(low.0, low.1)
+                        .set_maximum(high.0, high.1)
+                        .set_minimum_color(low.2)
+                        .set_maximum_color(high.2)
+                ),
+                (_, [low, middle, high]) => put!(
+                    ConditionalFormat3ColorScale::new()
+                        .set_minimum(low.0, low.1)
+                        .set_midpoint(middle.0, middle.1)
+                        .set_maximum(high.0, high.1)
+                        .set_minimum_color(low.2)
+                        .set_midpoint_color(middle.2)
+                        .set_maximum_color(high.2)
+                ),
+                _ => None,
+            };
+        }
         (Test::Empty, _) => return add!(ConditionalFormatBlank::new()),
         (Test::Duplicate, _) => return add!(ConditionalFormatDuplicate::new()),
     };

@@ -1,17 +1,18 @@
-//! References that only a file has: to the columns of tables, to several sheets at once, and to names of one
-//! sheet. They become plain references and names.
+//! References that only a file has: to several sheets at once, and to names of one sheet. They become plain
+//! references and names. So do those to tables that a document cannot have.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::address::{Reference, cell_name};
+use rustidocs_sheet::address::Reference;
 use rustidocs_sheet::formula::absolute;
 use rustidocs_sheet::formula::convert::push_sheet_name;
-use rustidocs_sheet::{CellRange, Position};
+use rustidocs_sheet::formula::scan::bracketed_len;
+use rustidocs_sheet::formula::structured;
+use rustidocs_sheet::{Position, Table};
 
 use super::formula;
-use super::layout::range;
 use crate::FileError;
 use crate::package::{Package, attribute, number};
 
@@ -22,20 +23,10 @@ const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#S
 #[derive(Default)]
 pub(crate) struct Scope {
     sheets: Vec<String>,
-    tables: Vec<Table>,
+    /// Each table with its sheet, and true if the document has it.
+    pub(super) tables: Vec<(usize, Table, bool)>,
     /// The new name of each name that belongs to a sheet, by that sheet and the name in lower case.
     local: BTreeMap<(usize, String), String>,
-}
-
-/// A table (ECMA-376 part 1, 18.5.1.2). Its names are in lower case.
-struct Table {
-    name: String,
-    sheet: usize,
-    /// Its cells, with the rows of headings and totals.
-    range: CellRange,
-    headers: usize,
-    totals: usize,
-    columns: Vec<String>,
 }
 
 /// The sheet and the cell of a formula, as far as it has them.
@@ -45,42 +36,6 @@ impl Scope {
     /// Makes the scope of a file with these sheets.
     pub(crate) fn new(sheets: Vec<String>) -> Scope {
         Scope { sheets, ..Scope::default() }
-    }
-
-    /// Returns the number of tables.
-    pub(super) fn tables(&self) -> usize {
-        self.tables.len()
-    }
-
-    /// Reads the tables of the sheet with this position and this path.
-    pub(super) fn read_tables(
-        &mut self,
-        package: &mut Package<'_>,
-        sheet: usize,
-        part: &str,
-    ) -> Result<(), FileError> {
-        for relation in package.relations(part)?.into_iter().filter(|relation| relation.kind == "table") {
-            package.elements(&relation.target, |element| {
-                let name = |name| {
-                    let text = attribute(element, name).unwrap_or_default();
-                    unescape(&text).unwrap_or_default().to_lowercase().replace("_x000a_", "\n")
-                };
-                match (element.local_name().as_ref(), range(element), self.tables.last_mut()) {
-                    ("table", Some(range), _) => self.tables.push(Table {
-                        name: name("displayName"),
-                        sheet,
-                        range,
-                        headers: number(element, "headerRowCount").unwrap_or(1).min(1),
-                        totals: number(element, "totalsRowCount").unwrap_or(0).min(1),
-                        columns: Vec::new(),
-                    }),
-                    ("tableColumn", _, Some(table)) => table.columns.push(name("name")),
-                    _ => {}
-                }
-                Ok(())
-            })?;
-        }
-        Ok(())
     }
 
     /// Reads the names of the workbook with this path: each with its sheet, if it has one, and its formula.
@@ -114,7 +69,12 @@ impl Scope {
         &mut self,
         mut names: Vec<(String, Option<usize>, String)>,
     ) -> (Vec<(String, String)>, usize) {
-        // These belong to filters, to paper, and to functions that older programs lack.
+        for (name, _, cells) in names.iter_mut().filter(|(name, ..)| name.starts_with("_xlnm.Print_")) {
+            *name = name.trim_start_matches("_xlnm.").to_owned();
+            // Titles may have columns before their rows.
+            *cells = cells.rsplit(',').next().filter(|_| name == "Print_Titles").unwrap_or(cells).to_owned();
+        }
+        // These belong to filters, and to functions that older programs lack.
         names.retain(|(name, ..)| !name.starts_with("_xl"));
         let mut meanings: BTreeMap<String, usize> = BTreeMap::new();
         names.iter().for_each(|(name, ..)| *meanings.entry(name.to_lowercase()).or_default() += 1);
@@ -131,7 +91,7 @@ impl Scope {
             self.local.insert((sheet, lower), name.clone());
         }
         let usable = names.iter().filter_map(|(name, sheet, stored)| {
-            let typed = self.typed(stored, (*sheet, None))?;
+            let typed = self.typed(stored, (*sheet, None)).and(self.with_tables(stored, (*sheet, None)))?;
             // Without `$`, a name would mean other cells in each formula.
             let dollars = |formula: &str| formula.matches('$').count();
             (dollars(&absolute(&typed).ok()?) == dollars(&typed)).then(|| (name.clone(), typed))
@@ -141,9 +101,18 @@ impl Scope {
         (usable, others)
     }
 
-    /// Returns a formula of the file as people type it. `None` if it refers to another file, or to a table
-    /// that does not exist.
+    /// Returns a formula of the file as people type it, with addresses in the place of tables. `None` if it
+    /// refers to another file, or to a table that does not exist.
     pub(crate) fn typed(&self, stored: &str, place: Place) -> Option<String> {
+        self.converted(stored, place, false)
+    }
+
+    /// Returns the same with the references to those tables that the document has.
+    pub(super) fn with_tables(&self, stored: &str, place: Place) -> Option<String> {
+        self.converted(stored, place, true)
+    }
+
+    fn converted(&self, stored: &str, place: Place, keeps_tables: bool) -> Option<String> {
         let (mut out, mut rest) = (String::with_capacity(stored.len()), stored);
         while let Some(first) = rest.chars().next() {
             let is_error = first == '#';
@@ -159,8 +128,8 @@ impl Scope {
             } else if let Some((sheets, after)) = self.sheets_at(word, after) {
                 self.push_reference(&mut out, sheets?, after)?
             } else if after.starts_with('[') || length == 0 && first == '[' {
-                let (inside, after) = bracketed(after)?;
-                out.push_str(&self.table(word, place)?.cells(self, inside, place)?);
+                let (brackets, after) = after.split_at(bracketed_len(after)?);
+                out.push_str(&self.cells(self.table(word, place)?, brackets, place, keeps_tables)?);
                 after
             } else if length == 0 {
                 out.push(first);
@@ -169,7 +138,9 @@ impl Scope {
                 let is_name = !after.starts_with('(');
                 match (self.local_name(place.0, word), self.table(word, place).filter(|_| is_name)) {
                     (Some(name), _) if is_name => out.push_str(name),
-                    (_, Some(table)) => out.push_str(&table.cells(self, "", place)?),
+                    (_, Some(table)) if !(keeps_tables && table.2) => {
+                        out.push_str(&self.cells(table, "[]", place, false)?)
+                    }
                     _ => out.push_str(word),
                 }
                 after
@@ -183,13 +154,32 @@ impl Scope {
     }
 
     /// Returns the table with this name. Without a name, it is the one around the formula.
-    fn table(&self, name: &str, (sheet, cell): Place) -> Option<&Table> {
-        let is_around = |table: &Table| {
-            Some(table.sheet) == sheet && cell.is_some_and(|at| table.range.contains((at.row, at.col)))
-        };
-        self.tables
-            .iter()
-            .find(|table| if name.is_empty() { is_around(table) } else { table.name == name.to_lowercase() })
+    fn table(&self, name: &str, (sheet, cell): Place) -> Option<&(usize, Table, bool)> {
+        self.tables.iter().find(|(own, table, _)| match name {
+            "" => Some(*own) == sheet && cell.is_some_and(|at| table.range.contains((at.row, at.col))),
+            name => table.name.to_lowercase() == name.to_lowercase(),
+        })
+    }
+
+    /// Returns a structured reference as people type it, or its address. `brackets` is its part behind the
+    /// name of the table.
+    fn cells(
+        &self,
+        (own, table, is_kept): &(usize, Table, bool),
+        brackets: &str,
+        (sheet, cell): Place,
+        keeps: bool,
+    ) -> Option<String> {
+        let (mut out, mut found) = (String::new(), None);
+        if !(keeps && *is_kept) && (cell.is_none() || sheet != Some(*own)) {
+            push_sheet_name(&mut out, self.sheets.get(*own)?);
+        }
+        structured::replace(brackets.to_owned(), |reference| {
+            let address = reference.address(table, cell.map(|at| at.row));
+            found = if keeps && *is_kept { Some(reference.written(&table.name, false)) } else { address };
+            None
+        });
+        Some(out + &found?)
     }
 
     /// Reads `Jan!` or `Jan:Mar!`, which begins with this word. Returns the positions of the first and the
@@ -234,53 +224,6 @@ impl Scope {
     }
 }
 
-impl Table {
-    /// Returns the address for the inside of a structured reference, such as `[#This Row],[Price]`.
-    fn cells(&self, scope: &Scope, inside: &str, (sheet, cell): Place) -> Option<String> {
-        let (mut items, mut rest) = (Vec::new(), inside.trim_start_matches(' '));
-        if !rest.starts_with('[') {
-            (items, rest) = (Vec::from_iter((!inside.is_empty()).then_some(inside)), "");
-        }
-        while !rest.is_empty() {
-            let (item, after) = bracketed(rest)?;
-            items.push(item);
-            rest = after.trim_start_matches([',', ':', ' ']);
-        }
-        let CellRange { first_row, last_row, first_col, last_col } = self.range;
-        let data = [first_row + self.headers, last_row.checked_sub(self.totals)?];
-        let (mut rows, mut cols, mut is_fixed) = (Vec::new(), Vec::new(), true);
-        for item in items {
-            match item.to_lowercase().as_str() {
-                "#all" => rows.extend([first_row, last_row]),
-                "#data" => rows.extend(data),
-                "#headers" => rows.push((self.headers > 0).then_some(first_row)?),
-                "#totals" => rows.push((self.totals > 0).then_some(last_row)?),
-                "#this row" => {
-                    rows.push(cell.map(|at| at.row).filter(|row| (data[0]..=data[1]).contains(row))?);
-                    is_fixed = false;
-                }
-                name => {
-                    cols.push(first_col + self.columns.iter().position(|column| *column == unescaped(name))?)
-                }
-            }
-        }
-        let ends = |found: &[usize], all: [usize; 2]| {
-            found.iter().min().zip(found.iter().max()).map_or(all, |(min, max)| [*min, *max])
-        };
-        let (rows, cols) = (ends(&rows, data), ends(&cols, [first_col, last_col]));
-        let [from, to] = [0, 1].map(|end| {
-            let name = cell_name(rows[end], cols[end]);
-            let (letters, digits) = name.split_at(name.find(|c: char| c.is_ascii_digit()).unwrap_or(0));
-            format!("${letters}{}{digits}", if is_fixed { "$" } else { "" })
-        });
-        let mut out = String::new();
-        if cell.is_none() || sheet != Some(self.sheet) {
-            push_sheet_name(&mut out, scope.sheets.get(self.sheet)?);
-        }
-        Some(if from == to { out + &from } else { format!("{out}{from}:{to}") })
-    }
-}
-
 /// Returns the length in bytes of the word or the quoted text at the start. `None` if a quote does not end.
 fn word_length(text: &str) -> Option<usize> {
     let Some(quote) = text.chars().next().filter(|first| matches!(first, '"' | '\'')) else {
@@ -291,22 +234,4 @@ fn word_length(text: &str) -> Option<usize> {
         end += text[end + 1..].find(quote)? + 2;
     }
     Some(end)
-}
-
-/// Returns the inside of the square brackets at the start of a text, and the rest. `'` escapes a letter.
-fn bracketed(text: &str) -> Option<(&str, &str)> {
-    let (mut depth, mut letters) = (0, text.strip_prefix('[')?.char_indices());
-    loop {
-        match letters.next()? {
-            (_, '\'') => _ = letters.next(),
-            (_, '[') => depth += 1,
-            (at, ']') if depth == 0 => return Some((&text[1..=at], &text[at + 2..])),
-            (_, ']') => depth -= 1,
-            _ => {}
-        }
-    }
-}
-
-fn unescaped(name: &str) -> String {
-    name.split("''").map(|part| part.replace('\'', "")).collect::<Vec<_>>().join("'")
 }

@@ -6,14 +6,19 @@ use std::io::{Cursor, Read, Write};
 use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
 use rustidocs_calc::{Value, Values};
 use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::formula::convert::push_sheet_name;
+use rustidocs_sheet::formula::structured;
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Axis, CellRange, Position, SheetId, Typed, Workbook};
+use rustidocs_sheet::{Axis, CellRange, Position, Sheet, SheetId, Typed, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
 use super::address::corners;
-use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, formula, lists, look, rules};
+use super::{
+    DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, filters, formula, lists, look, rules, settings,
+    tables,
+};
 use crate::FileError;
 use crate::losses::{Losses, Lost};
 use crate::package::damaged;
@@ -47,10 +52,6 @@ pub(crate) fn write(
 ) -> Result<(Vec<u8>, Losses), FileError> {
     let mut losses = Losses::default();
     let names = sheet_names(workbook, &mut losses);
-    for sheet in workbook.sheets() {
-        losses.add(Lost::Charts, sheet.charts().filter(|(_, chart)| chart.range(sheet).is_none()).count());
-        losses.add(Lost::Filters, usize::from(sheet.shared_filter().is_some()));
-    }
     let value = |sheet: &_, key| match values.of(sheet, key) {
         Value::Nothing => Typed::Nothing,
         Value::Number(number) => Typed::Number(number, None),
@@ -64,28 +65,84 @@ pub(crate) fn write(
         sheet.arrays = arrays;
     }
     let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
-    let ranges = formula::names_of_ranges(&book.names);
+    let mut ranges = formula::names_of_ranges(&book.names);
+    ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
     let mut file = rust_xlsxwriter::Workbook::new();
     file.set_zip_compression_level(COMPRESSION_LEVEL);
-    let (mut has_marks, mut merged) = (false, 0);
-    for sheet in &book.sheets {
+    let mut tables = Tables { workbook, names: &names, plain: Vec::new() };
+    for (sheet, own) in book.sheets.iter().zip(workbook.sheets()) {
+        losses.add(Lost::Charts, own.charts().count() - sheet.charts.len());
         let out = file.add_worksheet();
+        let printed = ["Print_Area", "Print_Titles"].map(|name| workbook.named_in(own, name));
+        settings::write(out, sheet, &book.styles, printed, &mut losses).map_err(damaged)?;
+        if workbook.first_shown().is_some_and(|first| first.id() == own.id()) {
+            out.set_hidden(false).set_active(true);
+        }
+        tables.plain.extend(tables::write(out, sheet));
+    }
+    losses.add(Lost::Tables, tables.plain.len());
+    let (mut has_marks, mut merged) = (false, 0);
+    for (sheet, out) in book.sheets.iter().zip(file.worksheets_mut()) {
         let writer = Writer {
             sheet,
             formats: &formats,
             ranges: &ranges,
+            tables: &tables,
             losses: &mut losses,
             has_marks: &mut has_marks,
             merged: &mut merged,
         };
         writer.write(out).map_err(damaged)?;
     }
-    for (name, formula) in &book.names {
-        let is_refused = !formula::can_be_written(formula) || file.define_name(name, formula).is_err();
+    for (name, formula) in book
+        .names
+        .iter()
+        .filter(|(name, _)| !name.starts_with("Print_Area") && !name.starts_with("Print_Titles"))
+    {
+        let formula = tables.written(formula, None);
+        let is_refused = !formula::can_be_written(&formula) || file.define_name(name, &formula).is_err();
         losses.add(Lost::Names, usize::from(is_refused));
     }
     let bytes = file.save_to_buffer().map_err(damaged)?;
-    Ok((if has_marks { without_marks(&bytes)? } else { bytes }, losses))
+    let marks = ("xl/worksheets/", TEXT_MARK, "");
+    let bytes = if has_marks { replaced(&bytes, marks)? } else { bytes };
+    // `rust_xlsxwriter` has no such setting.
+    let iteration = ("xl/workbook.xml", "<calcPr ", "<calcPr iterate=\"1\" ");
+    Ok((if workbook.iterates() { replaced(&bytes, iteration)? } else { bytes }, losses))
+}
+
+/// The tables of a workbook that is being written.
+struct Tables<'b> {
+    workbook: &'b Workbook,
+    /// The names of the sheets in the file.
+    names: &'b BTreeMap<SheetId, String>,
+    /// The names of the tables that are plain ranges in the file.
+    plain: Vec<String>,
+}
+
+impl Tables<'_> {
+    /// Returns the formula of a cell in this row with addresses in the place of tables.
+    fn with_addresses(&self, formula: &str, row: Option<usize>) -> String {
+        let push_name = |out: &mut String, sheet: &Sheet| {
+            push_sheet_name(out, self.names.get(sheet.id()).map_or("", String::as_str))
+        };
+        structured::with_addresses(formula.to_owned(), self.workbook, row, push_name)
+    }
+
+    /// Returns the same with references to tables as a file has them.
+    fn written(&self, formula: &str, row: Option<usize>) -> String {
+        structured::replace(formula.to_owned(), |reference| {
+            let is_there = |(_, table): &(&Sheet, &rustidocs_sheet::Table)| {
+                !self.plain.contains(&table.name) && reference.address(table, row).is_some()
+            };
+            let whole = reference.written(reference.table, true);
+            Some(if self.workbook.table(reference.table).filter(is_there).is_some() {
+                whole
+            } else {
+                self.with_addresses(&whole, row)
+            })
+        })
+    }
 }
 
 /// Returns the names of the sheets in the file. All are different, and short enough.
@@ -130,6 +187,7 @@ struct Writer<'b> {
     formats: &'b [Format],
     /// The names that stand for several cells.
     ranges: &'b BTreeSet<String>,
+    tables: &'b Tables<'b>,
     losses: &'b mut Losses,
     has_marks: &'b mut bool,
     /// Number of merged cells in all sheets so far. Each takes memory, even if it is empty.
@@ -155,7 +213,8 @@ impl Writer<'_> {
             out.set_freeze_panes(self.sheet.frozen.row as u32, self.sheet.frozen.col as u16)?;
         }
         self.write_notes(out)?;
-        charts::write(out, self.sheet, self.losses);
+        drawings::write(out, self.sheet, self.losses);
+        filters::write(out, self.sheet, self.losses);
         rules::write(out, &self.sheet.rules, self.losses);
         lists::write(out, &self.sheet.lists, self.losses);
         let mut styles: HashMap<Position, &Format> = HashMap::with_capacity(self.sheet.styles.len());
@@ -273,8 +332,22 @@ impl Writer<'_> {
         array: Option<&CellRange>,
     ) -> Result<(), XlsxError> {
         let (row, col) = (cell.at.row as u32, cell.at.col as u16);
-        if let Some(text) = &cell.formula {
-            if let Some((text, is_array)) = formula::written(text, self.ranges, array.is_some()) {
+        // Excel repairs a file in which a heading is not the name of its column.
+        let table = self.sheet.tables.iter().find(|table| {
+            table.range.first_row == cell.at.row && table.range.contains((cell.at.row, cell.at.col))
+        });
+        if let Some(name) = table.and_then(|table| table.columns.get(cell.at.col - table.range.first_col)) {
+            self.losses.add(Lost::Formulas, usize::from(cell.formula.is_some()));
+            return out.write_string_with_format(row, col, name, format.unwrap_or(&Format::new())).map(drop);
+        }
+        if let Some(typed) = &cell.formula {
+            let plain = self.tables.with_addresses(typed, Some(cell.at.row));
+            if let Some((text, is_array)) = formula::written(&plain, self.ranges, array.is_some()) {
+                let text = if text == plain && plain != *typed {
+                    self.tables.written(typed, Some(cell.at.row))
+                } else {
+                    text
+                };
                 let result = self.result(&cell.value);
                 let formula = Formula::new(text).set_result(result);
                 let (last_row, last_col) =
@@ -335,14 +408,14 @@ fn first(range: &CellRange) -> Position {
     Position { row: range.first_row, col: range.first_col }
 }
 
-/// Removes the marks of texts from a finished file.
-fn without_marks(file: &[u8]) -> Result<Vec<u8>, FileError> {
+/// Replaces a text in those parts of a finished file whose paths begin with `parts`.
+fn replaced(file: &[u8], (parts, old, new): (&str, &str, &str)) -> Result<Vec<u8>, FileError> {
     let mut from = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
     let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
     for at in 0..from.len() {
         let part = from.by_index_raw(at).map_err(damaged)?;
         let name = part.name().map_err(damaged)?.into_owned();
-        if !name.starts_with("xl/worksheets/") {
+        if !name.starts_with(parts) {
             to.raw_copy_file(part).map_err(damaged)?;
             continue;
         }
@@ -350,7 +423,7 @@ fn without_marks(file: &[u8]) -> Result<Vec<u8>, FileError> {
         let mut xml = String::new();
         from.by_index(at).map_err(damaged)?.read_to_string(&mut xml).map_err(damaged)?;
         to.start_file(name, SimpleFileOptions::default()).map_err(damaged)?;
-        to.write_all(xml.replace(TEXT_MARK, "").as_bytes()).map_err(damaged)?;
+        to.write_all(xml.replace(old, new).as_bytes()).map_err(damaged)?;
     }
     Ok(to.finish().map_err(damaged)?.into_inner())
 }

@@ -53,7 +53,7 @@ impl Guess {
         };
         let rows = range.rows() - usize::from(layout.header_row);
         let cols = range.cols() - usize::from(layout.header_col);
-        layout.series_in_rows = cols > rows;
+        layout.series_in_rows = cols > rows && !first_col.contains(&Content::DateTime);
         let points = if layout.series_in_rows { &first_row } else { &first_col };
         let kind = if points.contains(&Content::DateTime) || counts && !layout.series_in_rows {
             ChartKind::Line

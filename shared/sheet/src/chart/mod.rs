@@ -1,15 +1,20 @@
-//! Charts over the cells of a sheet.
+//! Charts over the cells of a sheet. Pictures and text boxes are kinds of charts that draw no cells.
 //!
 //! Each property of a chart is a text in the shared map of its sheet, under the key `chart/<id>/<property>`.
 //! So two people can move and rename a chart at the same time.
 //!
 //! | property | text |
 //! |---|---|
-//! | `kind` | `line`, `column`, `bar`, `pie` or `scatter` |
+//! | `kind` | `line`, `column`, `bar`, `area`, `pie`, `scatter`, `picture` or `text` |
 //! | `data` | `"<rowId>:<colId>,<rowId>:<colId>"`, two corners of the cells that it draws |
 //! | `at` | `"<rowId>:<colId>"`, the cell at its upper left corner |
 //! | `size` | `"<width>x<height>"`, pixels |
-//! | `title` | its title |
+//! | `offset` | `"<across>x<down>"`, pixels from the corner of that cell |
+//! | `title` | its title, or the text of a text box |
+//! | `stacking` | JSON, see [`Stacking`] |
+//! | `series` | JSON, a list of [`Series`]. If there is one, `data` and `layout` do not count. |
+//! | `picture` | a `data:` address with a PNG, JPEG or GIF in Base64 |
+//! | `style` | the style of a text box, as that of a cell |
 //! | `layout` | letters, see [`DataLayout`] |
 //!
 //! A chart without `kind`, `data` or `at` does not exist. `guess` makes the first proposal for a new chart.
@@ -17,8 +22,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
-use shared::limits::{CHART_PIXELS_MAX, CHART_PIXELS_MIN, CHART_TITLE_CHARS_MAX, SHEET_CHARTS_MAX};
+use shared::limits::{
+    CHART_PIXELS_MAX, CHART_PIXELS_MIN, CHART_SERIES_MAX, CHART_TITLE_CHARS_MAX, SHEET_CHARTS_MAX,
+    SHEET_PICTURE_BYTES_MAX, SHEET_PICTURE_PIXELS_MAX, SHEET_PICTURE_SIDE_MIN, TEXT_BOX_CHARS_MAX,
+};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
@@ -26,6 +36,7 @@ use yrs::{Any, Map, MapRef, Out, ReadTxn};
 use super::cell_map::CellKey;
 use super::dimension::{Dimension, DimensionKey};
 use super::range::{CellRange, Position};
+use super::style::Style;
 use super::workbook::Sheet;
 
 pub(super) mod guess;
@@ -33,8 +44,8 @@ pub(super) mod guess;
 /// Beginning of the keys of charts in the shared map of a sheet.
 const PREFIX: &str = "chart/";
 
-/// Longest text of a property that is read, bytes.
-const PROPERTY_BYTES_MAX: usize = 4 * 1024;
+/// Longest text of a property that is read, bytes. A picture may be longer.
+const PROPERTY_BYTES_MAX: usize = 16 * 1024;
 
 /// Width and height of a new chart, pixels.
 pub(super) const USUAL_SIZE: [u32; 2] = [520, 320];
@@ -50,8 +61,82 @@ pub struct Chart {
     pub layout: DataLayout,
     /// Width and height, pixels.
     pub size: [u32; 2],
+    /// Distance from the corner of its cell, pixels across and down.
+    pub offset: [u32; 2],
+    /// How the series lie on each other.
+    pub stacking: Stacking,
+    /// Its series, if they are not simply the rows or columns of one range. References are in stored form.
+    pub series: Vec<Series>,
+    /// The picture of a [`ChartKind::Picture`].
+    pub picture: Option<Picture>,
+    /// The style of a text box.
+    pub style: Style,
     data: (CellKey, CellKey),
     at: CellKey,
+}
+
+/// How the series of a chart lie on each other.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Stacking {
+    /// Each begins at 0.
+    #[default]
+    None,
+    /// Each begins where the one before it ends.
+    Stacked,
+    /// The same, as shares of their sum.
+    Percent,
+}
+
+/// A series with cells of its own. Each reference names its sheet.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Series {
+    /// Its name, unless a cell has it.
+    pub name: String,
+    /// References to its name, to the names or coordinates of its points, and to its values. The first two
+    /// may be empty.
+    pub cells: [String; 3],
+    /// True if it is drawn as a line, whatever the kind of the chart is.
+    pub is_line: bool,
+    /// True if its values have an axis of their own, at the right.
+    pub is_secondary: bool,
+    /// Its colour, `#rrggbb`.
+    pub color: Option<String>,
+}
+
+/// A picture that was checked, as a `data:` address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Picture(Arc<str>);
+
+impl Picture {
+    /// Takes a PNG, JPEG or GIF file. `None` if it is something else, or too large.
+    pub fn of(file: &[u8]) -> Option<Picture> {
+        let kind = match imagesize::image_type(file).ok()? {
+            imagesize::ImageType::Png => "png",
+            imagesize::ImageType::Jpeg => "jpeg",
+            imagesize::ImageType::Gif => "gif",
+            _ => return None,
+        };
+        let size = imagesize::blob_size(file).ok()?;
+        let fits = file.len() <= SHEET_PICTURE_BYTES_MAX
+            && size.width.saturating_mul(size.height) <= SHEET_PICTURE_PIXELS_MAX;
+        fits.then(|| Picture(format!("data:image/{kind};base64,{}", STANDARD.encode(file)).into()))
+    }
+
+    /// Returns its address.
+    pub fn address(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns its file.
+    pub fn file(&self) -> Vec<u8> {
+        decoded(&self.0).unwrap_or_default()
+    }
+}
+
+fn decoded(address: &str) -> Option<Vec<u8>> {
+    STANDARD.decode(address.split_once(',')?.1).ok()
 }
 
 /// Kind of a chart.
@@ -69,6 +154,12 @@ pub enum ChartKind {
     Pie,
     /// Points with two coordinates. The first column has the horizontal one.
     Scatter,
+    /// A line for each series, with colour below it.
+    Area,
+    /// A picture from a file.
+    Picture,
+    /// A box with a text.
+    Text,
 }
 
 /// Meaning of the cells that a chart draws.
@@ -100,6 +191,16 @@ pub struct ChartChange {
     pub at: Option<Position>,
     /// Another width and height, pixels.
     pub size: Option<[u32; 2]>,
+    /// Another distance from the corner of its cell, pixels.
+    pub offset: Option<[u32; 2]>,
+    /// Another stacking.
+    pub stacking: Option<Stacking>,
+    /// Other series, with references in stored form.
+    pub series: Option<Vec<Series>>,
+    /// Another picture.
+    pub picture: Option<Picture>,
+    /// Another style.
+    pub style: Option<Style>,
 }
 
 /// What people do with charts.
@@ -107,6 +208,8 @@ pub struct ChartChange {
 pub enum ChartAction {
     /// Inserts a chart of these cells, or of the table around a single cell.
     Insert(CellRange),
+    /// Inserts a chart of several ranges that lie apart. The first one may name the points.
+    InsertApart(Vec<CellRange>),
     /// Changes the chart with this id.
     Change(String, ChartChange),
     /// Deletes the chart with this id.
@@ -114,9 +217,20 @@ pub enum ChartAction {
 }
 
 impl ChartKind {
-    /// All kinds, in the order in which they are offered.
-    pub const ALL: [ChartKind; 5] =
-        [ChartKind::Column, ChartKind::Bar, ChartKind::Line, ChartKind::Pie, ChartKind::Scatter];
+    /// The kinds that draw cells, in the order in which they are offered.
+    pub const ALL: [ChartKind; 6] = [
+        ChartKind::Column,
+        ChartKind::Bar,
+        ChartKind::Line,
+        ChartKind::Area,
+        ChartKind::Pie,
+        ChartKind::Scatter,
+    ];
+
+    /// Returns false for a picture and a text box.
+    pub fn draws_cells(self) -> bool {
+        ChartKind::ALL.contains(&self)
+    }
 
     /// Returns the word for the kind, in documents and in messages.
     pub fn word(self) -> &'static str {
@@ -126,11 +240,39 @@ impl ChartKind {
             ChartKind::Bar => "bar",
             ChartKind::Pie => "pie",
             ChartKind::Scatter => "scatter",
+            ChartKind::Area => "area",
+            ChartKind::Picture => "picture",
+            ChartKind::Text => "text",
         }
     }
 }
 
 impl DataLayout {
+    /// Returns the cells of each series in a range, in the order of [`Series::cells`].
+    pub fn series(self, data: CellRange) -> impl Iterator<Item = [Option<CellRange>; 3]> {
+        let DataLayout { header_row, header_col, series_in_rows } = self;
+        let (first_row, first_col) =
+            (data.first_row + usize::from(header_row), data.first_col + usize::from(header_col));
+        let in_row = move |row| CellRange { first_row: row, last_row: row, first_col, ..data };
+        let in_col = move |col| CellRange { first_col: col, last_col: col, first_row, ..data };
+        let cell = |row, col| CellRange::cell(Position { row, col });
+        let lines = if series_in_rows { first_row..=data.last_row } else { first_col..=data.last_col };
+        lines.filter(move |_| first_row <= data.last_row && first_col <= data.last_col).map(move |line| {
+            match series_in_rows {
+                true => [
+                    header_col.then(|| cell(line, data.first_col)),
+                    header_row.then(|| in_row(data.first_row)),
+                    Some(in_row(line)),
+                ],
+                false => [
+                    header_row.then(|| cell(data.first_row, line)),
+                    header_col.then(|| in_col(data.first_col)),
+                    Some(in_col(line)),
+                ],
+            }
+        })
+    }
+
     fn of(letters: &str) -> DataLayout {
         let has = |letter| letters.contains(letter);
         DataLayout { header_row: has('r'), header_col: has('c'), series_in_rows: has('s') }
@@ -161,21 +303,41 @@ impl Chart {
     }
 
     /// Reads a chart from its properties.
-    fn of(properties: &BTreeMap<String, Arc<str>>, sheet: &mut Sheet) -> Option<Chart> {
+    fn of(id: &str, properties: &BTreeMap<String, Arc<str>>, sheet: &mut Sheet) -> Option<Chart> {
         let text = |name: &str| properties.get(name).map(|text| &**text);
-        let kind = ChartKind::ALL.into_iter().find(|kind| text("kind") == Some(kind.word()))?;
+        let kind = ChartKind::ALL
+            .into_iter()
+            .chain([ChartKind::Picture, ChartKind::Text])
+            .find(|kind| text("kind") == Some(kind.word()))?;
         let (one, other) = text("data")?.split_once(',')?;
         let data = (cell(one, sheet)?, cell(other, sheet)?);
         let at = cell(text("at")?, sheet)?;
-        let size = text("size").and_then(|size| {
-            let (width, height) = size.split_once('x')?;
-            Some([width.parse().ok()?, height.parse().ok()?])
+        let pair = |name: &str| {
+            let (across, down) = text(name)?.split_once('x')?;
+            Some([across.parse().ok()?, down.parse().ok()?].map(|pixels: u32| pixels.min(CHART_PIXELS_MAX)))
+        };
+        let least = if kind.draws_cells() { CHART_PIXELS_MIN } else { SHEET_PICTURE_SIDE_MIN };
+        let mut series: Vec<Series> =
+            text("series").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+        series.truncate(CHART_SERIES_MAX + 1);
+        let picture = text("picture").and_then(|address| {
+            let known = sheet
+                .chart(id)
+                .and_then(|chart| chart.picture.clone())
+                .filter(|known| known.address() == address);
+            known.or_else(|| Picture::of(&decoded(address)?))
         });
+        let words = text("title").unwrap_or_default();
         Some(Chart {
             kind,
-            title: title(text("title").unwrap_or_default()),
+            title: if kind == ChartKind::Text { lines(words) } else { title(words) },
             layout: DataLayout::of(text("layout").unwrap_or_default()),
-            size: sized(size.unwrap_or(USUAL_SIZE)),
+            size: pair("size").unwrap_or(USUAL_SIZE).map(|pixels| pixels.max(least)),
+            offset: pair("offset").unwrap_or_default(),
+            stacking: text("stacking").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default(),
+            series,
+            picture,
+            style: text("style").and_then(Style::from_json).unwrap_or_default(),
             data,
             at,
         })
@@ -195,14 +357,15 @@ impl Sheet {
 }
 
 /// Returns a title that fits: one line, and not too long.
-pub(super) fn title(text: &str) -> String {
+fn title(text: &str) -> String {
     let line = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     line.take(CHART_TITLE_CHARS_MAX).collect::<String>().trim().to_owned()
 }
 
-/// Returns a width and a height that a chart may have.
-pub(super) fn sized(size: [u32; 2]) -> [u32; 2] {
-    size.map(|pixels| pixels.clamp(CHART_PIXELS_MIN, CHART_PIXELS_MAX))
+/// Returns a text that fits into a text box.
+pub(super) fn lines(text: &str) -> String {
+    let letters = text.chars().map(|letter| if letter.is_control() && letter != '\n' { ' ' } else { letter });
+    letters.take(TEXT_BOX_CHARS_MAX).collect::<String>().trim().to_owned()
 }
 
 /// Returns the key of a property in the shared map of a sheet.
@@ -223,12 +386,15 @@ pub(super) fn read<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
             continue;
         };
         if let Out::Any(Any::String(text)) = value
-            && text.len() <= PROPERTY_BYTES_MAX
+            && text.len()
+                <= if property == "picture" { 2 * SHEET_PICTURE_BYTES_MAX } else { PROPERTY_BYTES_MAX }
         {
             found.entry(id.to_owned()).or_default().insert(property.to_owned(), text);
         }
     }
-    let charts = found.into_iter().filter_map(|(id, properties)| Some((id, Chart::of(&properties, sheet)?)));
+    let charts = found
+        .into_iter()
+        .filter_map(|(id, properties)| Some((id.clone(), Chart::of(&id, &properties, sheet)?)));
     let charts = charts.take(SHEET_CHARTS_MAX).collect();
     sheet.charts = charts;
 }

@@ -23,6 +23,8 @@ pub(super) struct Attached {
     rules: Vec<(Arc<str>, CellRange)>,
     /// The cells that each chart draws, and its place.
     charts: Vec<(String, Option<CellRange>, Position)>,
+    /// The charts of any sheet that have series of their own, with those of their cells that lie here.
+    series: Vec<(SheetId, String, Vec<Option<CellRange>>)>,
     /// The cells that have each list, and the cells with its words.
     lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
     /// The groups of lines, as ranges of whole lines.
@@ -55,7 +57,14 @@ impl SheetDocument {
         };
         let chart =
             |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.range(here), chart.place(here));
+        let all =
+            self.workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |chart| (sheet, chart)));
+        let series = all.filter(|(_, (_, chart))| !chart.series.is_empty()).map(|(sheet, (id, chart))| {
+            let cells = chart.series.iter().flat_map(|series| &series.cells);
+            (sheet.id().clone(), id.to_owned(), cells.map(|stored| range(stored)).collect())
+        });
         Attached {
+            series: series.collect(),
             rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.range)).collect(),
             charts: here.charts().map(chart).collect(),
             lists: self.workbook.validations.iter().map(list).collect(),
@@ -73,6 +82,21 @@ impl SheetDocument {
         map: impl Fn(CellRange) -> Option<CellRange>,
     ) -> Result<(), EditError> {
         self.put_groups(edit, sheet, &before.groups, &map)?;
+        for (home, id, ranges) in &before.series {
+            let Some(chart) = self.workbook.sheet(home).and_then(|home| home.chart(id)) else { continue };
+            let (here, mut series) = (self.sheet(sheet)?, chart.series.clone());
+            for (stored, range) in series.iter_mut().flat_map(|series| &mut series.cells).zip(ranges) {
+                *stored = self.led(here, stored, range.and_then(&map)).unwrap_or_else(|| stored.clone());
+            }
+            if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
+                self.change(edit, |txn, sheets| {
+                    drop(
+                        read::part(txn, sheets, home)
+                            .map(|map| map.insert(txn, chart::key(id, "series"), json)),
+                    )
+                })?;
+            }
+        }
         let here = self.sheet(sheet)?;
         let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
         for (id, range) in &before.rules {
@@ -313,7 +337,7 @@ mod tests {
     use super::*;
     use crate::genesis::FIRST_SHEET;
     use crate::rules::{Rule, Test};
-    use crate::{Action, AuthorId, Axis, ChartAction, Style};
+    use crate::{Action, AuthorId, Axis, ChartAction};
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()
@@ -353,7 +377,7 @@ mod tests {
     #[test]
     fn rules_charts_lists_and_notes_keep_their_places_when_rows_are_sorted() {
         let mut document = table();
-        let rule = Rule { test: Test::Empty, values: Vec::new(), style: Style::default() };
+        let rule = Rule { test: Test::Empty, ..Rule::default() };
         document.add_rule(FIRST_SHEET, range("A2", "A5"), &rule).unwrap();
         let chart = Action::Chart(ChartAction::Insert(range("A1", "A5")));
         document.act(FIRST_SHEET, &chart).unwrap();

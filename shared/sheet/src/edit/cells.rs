@@ -12,7 +12,7 @@ use crate::cell::{Cell, keeps_text};
 use crate::entry::Typed;
 use crate::format::{NumberFormat, NumberKind};
 use crate::style::Style;
-use crate::{CellKey, Edit, Sheet, SheetDocument, formula, key, read};
+use crate::{CellKey, Change, Edit, Sheet, SheetDocument, formula, key, read};
 
 impl SheetDocument {
     /// Enters typed text into a cell.
@@ -151,7 +151,7 @@ impl SheetDocument {
         mut typed: Vec<(Position, Typed)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let first = typed.first().map(|(at, _)| *at);
+        let all = typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.and(&other));
         let mut styles = Vec::new();
         let mut bare = Vec::new();
         for (at, typed) in &mut typed {
@@ -176,7 +176,7 @@ impl SheetDocument {
         let looks = bare.iter().map(|(key, text)| (*key, inherited(text, &self.workbook, here)));
         let styles = looks.filter_map(|(key, format)| formatted(here, key, format)).collect();
         self.put_styles(edit, sheet, styles)?;
-        first.map_or(Ok(()), |at| self.fit_texts(edit, sheet, CellRange::cell(at)))
+        all.map_or(Ok(()), |all| self.fit_texts(edit, sheet, all))
     }
 
     /// Sets the content of cells where it is different.
@@ -225,7 +225,8 @@ impl SheetDocument {
         if put.is_empty() {
             return Ok(());
         }
-        Ok(self.change(edit, |txn, sheets| {
+        let (open, known) = (self.open_tables(sheet), edit.changes.len());
+        self.change(edit, |txn, sheets| {
             let Some(cells) = read::part_of(txn, sheets, sheet, key::CELLS) else { return };
             for (key, cell) in put {
                 match cell {
@@ -233,7 +234,14 @@ impl SheetDocument {
                     None => drop(cells.remove(txn, &key)),
                 }
             }
-        })?)
+        })?;
+        for table in open {
+            let changed = edit.changes[known..].iter().find_map(|change| {
+                if let Change::Cells(_, keys) = change { Some(keys.clone()) } else { None }
+            });
+            self.grow(edit, sheet, table, &changed.unwrap_or_default())?;
+        }
+        Ok(())
     }
 }
 

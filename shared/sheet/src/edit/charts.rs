@@ -1,14 +1,14 @@
 //! Operations on charts.
 
-use shared::limits::{SHEET_CHARTS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
+use shared::limits::{CHART_SERIES_MAX, SHEET_CHARTS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::chart::guess::Guess;
-use crate::chart::{self, ChartAction, ChartChange, USUAL_SIZE};
-use crate::{Edit, Sheet, SheetDocument, read};
+use crate::chart::{self, ChartAction, ChartChange, ChartKind, Series, USUAL_SIZE};
+use crate::{Edit, Sheet, SheetDocument, formula, read};
 
 /// Rows between two charts of the same table.
 const ROWS_BETWEEN: usize = 14;
@@ -22,9 +22,20 @@ impl SheetDocument {
         let here = self.sheet(sheet)?;
         match action {
             ChartAction::Insert(range) => self.add_chart(sheet, new_chart(here, *range)),
+            ChartAction::InsertApart(ranges) => {
+                self.add_chart(sheet, new_chart_apart(here, ranges).ok_or(EditError::Beyond)?)
+            }
             ChartAction::Change(id, change) => {
-                here.chart(id).ok_or(EditError::NoChart)?;
-                let changed = properties(here, change.clone())?;
+                let (chart, mut change) = (here.chart(id).ok_or(EditError::NoChart)?, change.clone());
+                if !chart.series.is_empty() && (change.data.is_some() || change.layout.is_some()) {
+                    change.series.get_or_insert_default();
+                }
+                if change.at.is_some() && chart.offset != [0, 0] {
+                    change.offset.get_or_insert_default();
+                }
+                // A picture stays a picture, and a chart a chart.
+                change.kind = change.kind.filter(|kind| kind.draws_cells() && chart.kind.draws_cells());
+                let changed = properties(here, change)?;
                 self.put_chart(sheet, id, changed)
             }
             ChartAction::Delete(id) => {
@@ -77,12 +88,36 @@ fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
     }
     ChartChange {
         kind: Some(kind),
-        title: None,
         data: Some(range),
         layout: Some(layout),
         at: Some(at),
         size: Some(USUAL_SIZE),
+        ..ChartChange::default()
     }
+}
+
+/// Returns all properties of a new chart whose series are the rows or columns of some ranges.
+fn new_chart_apart(here: &Sheet, ranges: &[CellRange]) -> Option<ChartChange> {
+    let mut chart = new_chart(here, ranges.iter().copied().reduce(|one, other| one.and(&other))?);
+    let (all, mut layout) = (chart.data?, chart.layout?);
+    layout.series_in_rows = ranges
+        .iter()
+        .any(|range| range.first_row > ranges[0].last_row || range.last_row < ranges[0].first_row);
+    let is_chosen = |series: &CellRange| ranges.iter().any(|range| range.touches(series));
+    let refer = |cells: Option<CellRange>| {
+        cells.and_then(|cells| formula::refer(here, cells, true, true)).unwrap_or_default()
+    };
+    let chosen = layout
+        .series(all)
+        .filter(|[.., values]| values.as_ref().is_some_and(is_chosen))
+        .take(CHART_SERIES_MAX + 1);
+    chart.series =
+        Some(chosen.map(|cells| Series { cells: cells.map(refer), ..Series::default() }).collect());
+    chart.layout = Some(layout);
+    if chart.kind == Some(ChartKind::Scatter) {
+        chart.kind = Some(ChartKind::Column);
+    }
+    Some(chart)
 }
 
 /// Returns the changed properties.
@@ -91,14 +126,19 @@ pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties
     let data = change.data.map(|range| -> Result<String, EditError> {
         Ok(format!("{},{}", cell(range.first_row, range.first_col)?, cell(range.last_row, range.last_col)?))
     });
-    let [width, height] = chart::sized(change.size.unwrap_or_default());
+    let pair = |[across, down]: [u32; 2]| format!("{across}x{down}");
     let all = [
         ("kind", change.kind.map(|kind| kind.word().to_owned())),
-        ("title", change.title.map(|title| chart::title(&title))),
+        ("title", change.title.map(|title| chart::lines(&title))),
         ("data", data.transpose()?),
         ("layout", change.layout.map(|layout| layout.letters())),
         ("at", change.at.map(|at| cell(at.row, at.col)).transpose()?.map(|cell| cell.to_string())),
-        ("size", change.size.map(|_| format!("{width}x{height}"))),
+        ("size", change.size.map(pair)),
+        ("offset", change.offset.map(pair)),
+        ("stacking", change.stacking.and_then(|stacking| serde_json::to_string(&stacking).ok())),
+        ("series", change.series.and_then(|series| serde_json::to_string(&series).ok())),
+        ("picture", change.picture.map(|picture| picture.address().to_owned())),
+        ("style", change.style.map(|style| style.to_json())),
     ];
     Ok(all.into_iter().filter_map(|(name, text)| Some((name, text?))).collect())
 }

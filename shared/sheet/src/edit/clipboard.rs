@@ -14,8 +14,8 @@ use super::moving::Cut;
 use super::{CellRange, EditError, Position};
 use crate::cell::Cell;
 use crate::entry::Typed;
+use crate::pasted::{Table, TooLarge};
 use crate::style::Style;
-use crate::table::{Table, TooLarge};
 use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, formula};
 
 /// The cell from which a formula was copied. Lines may move before it is pasted.
@@ -289,6 +289,23 @@ impl SheetDocument {
         let placed = placed.collect();
         let mut edit = self.begin();
         self.enter(&mut edit, sheet, placed)?;
+        let here = self.sheet(sheet)?;
+        let looks =
+            tiles.iter().flat_map(|first| table.styles.iter().map(move |(at, style)| (first, at, style)));
+        let looks = looks.filter_map(|(first, at, style)| {
+            let at = landing.at(Position { row: first.row + at.row, col: first.col + at.col });
+            // The pasted look is the stronger one.
+            let old = here.style(here.key_at(at.row, at.col)?).cloned().unwrap_or_default();
+            let mut new = Style {
+                color: style.color.clone(),
+                fill: style.fill.clone(),
+                align: style.align.or(old.align),
+                ..old.clone()
+            };
+            [style, &old].into_iter().for_each(|weaker| new.fill_in(weaker));
+            Some((at, Some(new)))
+        });
+        self.put_looks(&mut edit, sheet, looks.collect())?;
         Ok(edit)
     }
 

@@ -10,7 +10,7 @@ use yrs::{Any, Map};
 
 use super::merges::filled;
 use super::{Axis, CellRange, EditError};
-use crate::style::{Align, Border, Borders, Style, VerticalAlign};
+use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
 use crate::{Cell, DimensionKey, Edit, SheetDocument, key, read};
 
 /// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
@@ -31,6 +31,14 @@ pub enum StyleChange {
     Number(Option<String>),
     /// Sets or removes lines at these sides.
     Borders(Sides, Option<Border>),
+    /// Size of the letters, half points. `None` for the usual one.
+    Size(Option<u16>),
+    /// Name of the font. `None` for the usual one.
+    Font(Option<String>),
+    /// Moves the text one step away from its side if the flag is true, else one step back.
+    Indent(bool),
+    /// Target of a link: a web or mail address, or `#Sheet2!B7`. `None` removes the link.
+    Link(Option<String>),
     /// Removes all styles.
     Clear,
 }
@@ -72,6 +80,13 @@ impl StyleChange {
             StyleChange::Vertical(vertical) => style.vertical = *vertical,
             StyleChange::Wrap(wrap) => style.wrap = *wrap,
             StyleChange::Number(format) => style.number_format.clone_from(format),
+            StyleChange::Size(size) => style.size = size.filter(|size| *size != USUAL_SIZE),
+            StyleChange::Font(font) => style.font.clone_from(font),
+            StyleChange::Indent(more) => {
+                let steps = style.indent.unwrap_or(0).saturating_add_signed(if *more { 1 } else { -1 });
+                style.indent = (steps > 0).then_some(steps);
+            }
+            StyleChange::Link(link) => style.link.clone_from(link),
             StyleChange::Clear => *style = Style::default(),
             // Borders depend on the position of the cell.
             StyleChange::Borders(..) => {}
@@ -93,7 +108,7 @@ impl SheetDocument {
             return Ok(edit);
         }
         self.restyle_within(&mut edit, sheet, range, |style| change.apply(style))?;
-        if *change == StyleChange::Wrap(true) {
+        if matches!(change, StyleChange::Wrap(true) | StyleChange::Size(Some(_))) {
             self.fit_texts(&mut edit, sheet, range)?;
         }
         Ok(edit)
@@ -155,7 +170,7 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Makes rows high enough for their texts of several lines. Rows never get lower.
+    /// Makes rows high enough for their large letters and their texts of several lines. Rows never get lower.
     pub(super) fn fit_texts(
         &mut self,
         edit: &mut Edit,
@@ -166,15 +181,18 @@ impl SheetDocument {
         let mut heights: BTreeMap<DimensionKey, f64> = BTreeMap::new();
         for at in filled(here, range).into_iter().take(SHEET_FITTED_CELLS_MAX) {
             let Some(key) = here.key_at(at.row, at.col) else { continue };
-            let Some(Cell::Text(text)) = here.cell(key) else { continue };
+            let text = if let Some(Cell::Text(text)) = here.cell(key) { text } else { "" };
+            let scale = here.style(key).map_or(1.0, Style::scale);
             let is_wrapped = text.contains('\n') || here.style(key).is_some_and(|style| style.wrap);
             // The text of a merged cell has the room of several rows or columns.
-            if !is_wrapped || here.merged().at(at).is_some() {
+            if !is_wrapped && scale <= 1.0 || here.merged().at(at).is_some() {
                 continue;
             }
             let size =
                 |axis: Axis, line| here.dimension(axis).attributes(line).size.unwrap_or(axis.usual_size());
-            let height = height_of(text, size(Axis::Col, key.col));
+            let height = (scale
+                * height_of(if is_wrapped { text } else { "" }, size(Axis::Col, key.col) / scale))
+            .round();
             if height > size(Axis::Row, key.row) {
                 let highest = heights.entry(key.row).or_default();
                 *highest = highest.max(height);

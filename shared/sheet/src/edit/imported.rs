@@ -20,14 +20,15 @@ use crate::entry::Typed;
 use crate::formula::convert::push_sheet_name;
 use crate::formula::scan::{Piece, scan};
 use crate::imported_workbook::{
-    ImportedCell, ImportedChart, ImportedDimension, ImportedNote, ImportedSheet, ImportedValidation,
-    ImportedWorkbook,
+    ImportedCell, ImportedChart, ImportedDimension, ImportedFilter, ImportedNote, ImportedSheet,
+    ImportedValidation, ImportedWorkbook,
 };
 use crate::names::is_usable_name;
 use crate::read::{self, ALL};
 use crate::validation::Source;
 use crate::{
-    CellRange, ChartChange, Edit, Position, Sheet, SheetDocument, SheetId, Workbook, formula, key, notes,
+    CellRange, ChartChange, Edit, Filter, Position, Sheet, SheetDocument, SheetId, Style, Workbook, formula,
+    key, notes,
 };
 
 /// Approximate length of an entry of a map in an update, without its key and text, bytes.
@@ -51,6 +52,8 @@ pub struct NotTaken {
     pub rules: usize,
     /// Lists that are too many, or whose words cannot be found.
     pub lists: usize,
+    /// Filters that leave out too many rows.
+    pub filters: usize,
 }
 
 impl SheetDocument {
@@ -150,12 +153,18 @@ impl SheetDocument {
         if styles.iter().any(|json| json.len() > STYLE_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
+        // The formulas need the headings of tables, before any cell is there.
         for (id, sheet) in ids.iter().zip(&book.sheets) {
+            self.workbook.sheet_mut(id).into_iter().for_each(|here| here.tables.clone_from(&sheet.tables));
+        }
+        let contents = ids.iter().zip(&book.sheets).map(|(id, sheet)| self.cell_entries(id, &sheet.cells));
+        let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
+        self.workbook.place_tables();
+        for ((id, sheet), (cells, refused)) in ids.iter().zip(&book.sheets).zip(contents) {
             self.import_lines(&mut edit, id, &sheet.lines, &styles)?;
             self.import_groups(&mut edit, id, &sheet.groups)?;
             self.put_merges(&mut edit, id, &sheet.merges)?;
-            let (looks, (cells, refused)) =
-                (self.style_entries(id, sheet, &styles)?, self.cell_entries(id, &sheet.cells)?);
+            let looks = self.style_entries(id, sheet, &styles)?;
             insert(self, &mut edit, id, key::STYLES, looks)?;
             insert(self, &mut edit, id, key::CELLS, cells)?;
             not_taken.formulas += refused;
@@ -168,6 +177,13 @@ impl SheetDocument {
         not_taken.names = self.import_names(&mut edit, &book.names)?;
         not_taken.notes = self.import_notes(&mut edit, &ids, &book.sheets)?;
         for (id, sheet) in ids.iter().zip(&book.sheets) {
+            sheet.tables.iter().try_for_each(|table| self.put_table(&mut edit, id, table))?;
+            for change in sheet.properties.changes() {
+                refused(&mut edit, self.change_sheet(id, &change))?;
+            }
+            if let Some(filter) = &sheet.filter {
+                not_taken.filters += refused(&mut edit, self.import_filter(id, filter))?;
+            }
             for chart in &sheet.charts {
                 not_taken.charts += refused(&mut edit, self.import_chart(id, chart))?;
             }
@@ -189,8 +205,14 @@ impl SheetDocument {
         });
         let names: BTreeMap<String, &str> = names.collect();
         let mut book = (!names.is_empty()).then(|| book.clone())?;
-        let of_cells =
-            book.sheets.iter_mut().flat_map(|sheet| &mut sheet.cells).flat_map(|cell| &mut cell.formula);
+        let of_cells = book.sheets.iter_mut().flat_map(|sheet| {
+            let series = sheet
+                .charts
+                .iter_mut()
+                .flat_map(|chart| &mut chart.series)
+                .flat_map(|series| &mut series.cells);
+            sheet.cells.iter_mut().flat_map(|cell| &mut cell.formula).chain(series)
+        });
         for formula in of_cells.chain(book.names.iter_mut().map(|(_, formula)| formula)) {
             let (Ok(pieces), mut out) = (scan(formula), String::new()) else { continue };
             for piece in pieces {
@@ -208,6 +230,10 @@ impl SheetDocument {
     }
 
     fn import_chart(&mut self, sheet: &str, chart: &ImportedChart) -> Result<Edit, EditError> {
+        let mut series = chart.series.clone();
+        for cells in series.iter_mut().flat_map(|series| &mut series.cells) {
+            *cells = formula::store(cells, &self.workbook, "")?;
+        }
         let chart = ChartChange {
             kind: Some(chart.kind),
             title: Some(chart.title.clone()),
@@ -215,8 +241,26 @@ impl SheetDocument {
             layout: Some(chart.layout),
             at: Some(chart.at),
             size: Some(chart.size),
+            offset: Some(chart.offset).filter(|offset| *offset != [0, 0]),
+            stacking: Some(chart.stacking),
+            series: Some(series).filter(|series| !series.is_empty()),
+            picture: chart.picture.clone(),
+            style: Some(chart.style.clone()).filter(|style| *style != Style::default()),
         };
         self.add_chart(sheet, chart)
+    }
+
+    fn import_filter(&mut self, sheet: &str, filter: &ImportedFilter) -> Result<Edit, EditError> {
+        let (here, range) = (self.sheet(sheet)?, filter.range);
+        let first = here.key_at(range.first_row, range.first_col).ok_or(EditError::Beyond)?;
+        let last = here.cols().at(range.last_col).ok_or(EditError::Beyond)?;
+        let conditions = filter
+            .conditions
+            .iter()
+            .filter_map(|(col, condition)| Some((here.cols().at(*col)?, condition.clone())));
+        let ours = Filter { header: first.row, cols: (first.col, last), conditions: conditions.collect() };
+        let hidden: Vec<_> = filter.hidden.iter().filter_map(|row| here.rows().at(*row)).collect();
+        self.filter_for_all(sheet, Some(&ours), &hidden)
     }
 
     fn import_list(&mut self, sheet: &str, list: &ImportedValidation) -> Result<Edit, EditError> {

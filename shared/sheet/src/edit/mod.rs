@@ -6,6 +6,7 @@
 //! - `cells`: content of cells. `styles`: styles of cells. `inherited`: number formats of formulas.
 //! - `formatting`: colours, borders, positions. `rules`: conditional formats. `merges`: merged cells.
 //! - `dimensions`: rows and columns. `sheets`: sheets. `names`: names for formulas. `charts`: charts.
+//! - `tables`: makes tables, and lets them grow.
 //! - `outline`: groups of lines. `undo`: takes back an action.
 //! - `attached`: what lies on cells and keeps its place when lines change their order.
 //! - `reorder`: sorts rows and moves lines. `filters`: filters for everybody. `filling`: continues series.
@@ -36,6 +37,7 @@ mod reverting;
 mod rules;
 mod sheets;
 mod styles;
+mod tables;
 mod undo;
 
 pub use clipboard::Clipboard;
@@ -91,6 +93,9 @@ pub enum EditError {
     /// A value of a condition is missing, or a comparison has no number.
     #[error("the condition needs another value")]
     Condition,
+    /// A range cannot become a table.
+    #[error("a table needs a row of headings and a row below it, outside of other tables")]
+    Table,
     /// The document broke.
     #[error(transparent)]
     Broken(#[from] Broken),

@@ -1,13 +1,13 @@
 //! Conditional formats.
 
-use shared::limits::{RULE_BYTES_MAX, SHEET_RULES_MAX};
+use shared::limits::{RULE_BYTES_MAX, RULE_FORMULAS_MAX, SHEET_RULES_MAX};
 use yrs::Map;
 
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
-use crate::rules::{Entry, KEY, Rule, Test};
-use crate::{Edit, SheetDocument, key, read};
+use crate::rules::{Entry, KEY, Operand, Rule, StoredRule, Test, with_offsets};
+use crate::{Edit, Position, SheetDocument, formula, key, read};
 
 impl SheetDocument {
     /// Adds a rule of conditional formats after all others.
@@ -24,6 +24,7 @@ impl SheetDocument {
         let (one, other) =
             (corner(range.first_row, range.first_col)?, corner(range.last_row, range.last_col)?);
         let last = here.kept_rules.values().map(|kept| kept.order).fold(0.0, f64::max);
+        let rule = &self.kept_rule(sheet, range, rule)?;
         let entry = Entry { range: format!("{one},{other}"), order: last + 1.0, rule: rule.clone() };
         let json = serde_json::to_string(&entry).unwrap_or_default();
         if json.len() > RULE_BYTES_MAX || here.rules().len() >= SHEET_RULES_MAX {
@@ -33,7 +34,7 @@ impl SheetDocument {
             return Err(EditError::Condition);
         }
         let filled = || here.cells.keys();
-        if rule.test == Test::Duplicate && !here.searched_ranges(Some(range), filled).contains(&range) {
+        if rule.test.compares_cells() && !here.searched_ranges(Some(range), filled).contains(&range) {
             return Err(EditError::TooLarge);
         }
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
@@ -45,6 +46,32 @@ impl SheetDocument {
             }
         })?;
         Ok(edit)
+    }
+
+    /// Returns a rule with its formula in the form that the document keeps.
+    fn kept_rule(&self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Rule, EditError> {
+        let (Test::Formula, [Operand::Text(typed)]) = (rule.test, &rule.values[..]) else {
+            return Ok(rule.clone());
+        };
+        // It is computed in another sheet, where a text would name other cells.
+        if typed.to_uppercase().contains("INDIRECT(") {
+            return Err(EditError::Condition);
+        }
+        let (here, first) = (self.sheet(sheet)?, Position { row: range.first_row, col: range.first_col });
+        let kept = with_offsets(&formula::store(typed, &self.workbook, sheet)?, here, first);
+        let new = StoredRule {
+            id: "".into(),
+            range,
+            rule: Rule { values: vec![Operand::Text(kept)], ..rule.clone() },
+        };
+        let all = self
+            .workbook
+            .sheets()
+            .iter()
+            .flat_map(|sheet| sheet.rules().iter().map(move |rule| rule.formula(sheet)));
+        let cells: usize =
+            all.chain([new.formula(here)]).flatten().map(|formula| formula.cells.cells()).sum();
+        if cells > RULE_FORMULAS_MAX { Err(EditError::TooLarge) } else { Ok(new.rule) }
     }
 
     /// Removes a rule.

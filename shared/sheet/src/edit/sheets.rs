@@ -6,7 +6,7 @@ use yrs::{Any, Map};
 use super::EditError;
 use super::dimensions::base36;
 use crate::genesis::make_sheet;
-use crate::{Edit, SHEETS, SheetDocument, SheetId, key, read};
+use crate::{Edit, SHEETS, SheetChange, SheetDocument, SheetId, key, read};
 
 impl SheetDocument {
     /// Adds a sheet after the others, and returns its id. Without a name, it gets a free one.
@@ -80,6 +80,32 @@ impl SheetDocument {
             return Err(EditError::Last);
         }
         self.set_sheet(sheet, key::DELETED, Any::Bool(true))
+    }
+
+    /// Changes a setting of a sheet.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Last`] if no sheet would be visible. Also if the sheet does not exist or the document is
+    /// broken.
+    pub fn change_sheet(&mut self, sheet: &str, change: &SheetChange) -> Result<Edit, EditError> {
+        self.sheet(sheet)?;
+        let others = self.workbook.sheets().iter().filter(|other| **other.id() != *sheet);
+        if *change == SheetChange::Hidden(true) && others.clone().all(|other| other.properties.hidden) {
+            return Err(EditError::Last);
+        }
+        // Iteration is on while any sheet says so.
+        let also =
+            others.filter(|other| other.properties.iterates && *change == SheetChange::Iterates(false));
+        let ids: Vec<SheetId> = also.map(|other| other.id().clone()).chain([sheet.into()]).collect();
+        let (key, json) = change.entry().ok_or(EditError::TooLarge)?;
+        let mut edit = self.begin();
+        self.change(&mut edit, |txn, sheets| {
+            for id in ids {
+                read::part(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
+            }
+        })?;
+        Ok(edit)
     }
 
     fn set_sheet(&mut self, sheet: &str, name: &str, value: Any) -> Result<Edit, EditError> {

@@ -7,7 +7,10 @@ use std::str::Chars;
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Section {
     pub(super) condition: Option<Condition>,
+    pub(super) color: Option<&'static str>,
     pub(super) parts: Vec<Part>,
+    /// True if it has letters that mean something to other programs, such as an era, and are literal here.
+    pub(super) is_foreign: bool,
 }
 
 /// A condition such as `[<100]`.
@@ -125,7 +128,8 @@ impl Part {
 }
 
 impl Section {
-    pub(super) const EMPTY: Section = Section { condition: None, parts: Vec::new() };
+    pub(super) const EMPTY: Section =
+        Section { condition: None, color: None, parts: Vec::new(), is_foreign: false };
 
     /// Returns true if the section shows dates or times.
     pub(super) fn is_date_time(&self) -> bool {
@@ -240,8 +244,20 @@ pub(super) fn parse(code: &str) -> Vec<Section> {
     sections
 }
 
-/// Parses the text in brackets: a currency, a duration or a condition. Colours and calendars are ignored.
+/// Parses the text in brackets: a currency, a colour, a duration or a condition. Calendars are ignored.
 fn bracket(inside: &str, section: &mut Section) {
+    const COLORS: [(&str, &str); 7] = [
+        ("red", "#ff0000"),
+        ("green", "#00a000"),
+        ("blue", "#0000ff"),
+        ("yellow", "#ffff00"),
+        ("cyan", "#00ffff"),
+        ("magenta", "#ff00ff"),
+        ("white", "#ffffff"),
+    ];
+    if let Some((_, color)) = COLORS.iter().find(|(name, _)| name.eq_ignore_ascii_case(inside)) {
+        section.color = Some(color);
+    }
     if let Some(symbol) = inside.strip_prefix('$') {
         let symbol = symbol.rsplit_once('-').map_or(symbol, |(symbol, _)| symbol);
         if !symbol.is_empty() {
@@ -298,6 +314,9 @@ fn word(first: char, rest: &mut Peekable<Chars<'_>>, section: &mut Section) {
         'd' => Part::Day(letters),
         'h' => Part::Hour(letters),
         's' => Part::Second(letters),
-        _ => return (0..letters).for_each(|_| section.push_text(first)),
+        other => {
+            section.is_foreign |= "begn".contains(other) || other == 'a' && letters > 2;
+            return (0..letters).for_each(|_| section.push_text(first));
+        }
     });
 }

@@ -27,12 +27,17 @@ pub(super) fn show(parts: &[Part], slash: usize, size: f64) -> (String, bool) {
     for text in before.iter().take_while(|part| !is_digit(part)).filter_map(text) {
         out.push_str(text);
     }
-    if whole > 0.0 || over == 0.0 {
+    if whole > 0.0 || has_whole && (over == 0.0 || before[..slash - numerator].contains(&Part::Digit('0'))) {
         out.push_str(&whole.to_string());
     }
-    if over > 0.0 {
-        let space = if whole > 0.0 { " " } else { "" };
-        out.push_str(&format!("{space}{over}/{under}"));
+    // A `?` keeps the room of a missing digit, so that the slashes of a column stand below each other.
+    let room = |parts: &[Part]| parts.iter().filter(|part| **part == Part::Digit('?')).count();
+    let (left, right) = (room(&before[slash - numerator..]), room(&after[..denominator_parts]));
+    let fraction = format!("{}{over:>left$}/{under:<right$}", if has_whole { " " } else { "" });
+    if over > 0.0 || !has_whole {
+        out.push_str(&fraction);
+    } else if left > 0 {
+        out.push_str(&" ".repeat(fraction.len()));
     }
     for text in after[denominator_parts..].iter().filter_map(text) {
         out.push_str(text);

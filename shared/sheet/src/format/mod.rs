@@ -112,6 +112,46 @@ impl NumberFormat {
         if with_sign && number < 0.0 && !is_zero { format!("-{text}") } else { text }
     }
 
+    /// Parses a format of a formula. `None` if it is too long.
+    pub fn checked(code: &str) -> Option<NumberFormat> {
+        (code.len() <= CODE_BYTES_MAX).then(|| NumberFormat::parse(code))
+    }
+
+    /// Returns a number as `TEXT` does. `None` if the format asks for a date or time that it is not, or is
+    /// written for another country, as `#.##0,00` is.
+    pub fn text_of(&self, number: f64, locale: &Locale) -> Option<String> {
+        let (section, _) = self.section(number);
+        let decimals: Vec<&Part> = section.parts.iter().skip_while(|part| **part != Part::Point).collect();
+        if section.is_foreign || decimals.windows(2).any(|pair| matches!(pair, [Part::Comma, Part::Digit(_)]))
+        {
+            return None;
+        }
+        if !section.is_date_time() {
+            return Some(if section.parts.is_empty() { String::new() } else { self.show(number, locale) });
+        }
+        let is_duration = section.parts.iter().any(|part| matches!(part, Part::Elapsed(..)));
+        time::show(&section.parts, number, locale).filter(|_| number >= 0.0 || is_duration)
+    }
+
+    /// Returns a text in this format. Only the fourth section counts, or a last one with `@`.
+    pub fn show_text(&self, text: &str) -> String {
+        let with_place = self.sections.last().filter(|section| section.parts.contains(&Part::Value));
+        let Some(section) = self.sections.get(3).or(with_place) else { return text.to_owned() };
+        let parts = section.parts.iter().map(|part| match part {
+            Part::Text(literal) | Part::Symbol(literal) => literal,
+            Part::Value | Part::General => text,
+            Part::Point => ".",
+            Part::Comma => ",",
+            _ => "",
+        });
+        parts.collect()
+    }
+
+    /// Returns the colour that the format gives to a number, such as `[Red]`, as `#rrggbb`.
+    pub fn color(&self, number: f64) -> Option<&'static str> {
+        self.section(number).0.color
+    }
+
     /// Returns the kind of numbers for which the format is.
     pub fn number_kind(&self) -> NumberKind {
         let Some(section) = self.sections.first() else { return NumberKind::General };

@@ -93,11 +93,10 @@ pub(super) fn show(parts: &[Part], size: f64, locale: &Locale) -> (String, bool)
                     push_digits(&mut out, &whole);
                 }
                 after_point = true;
-                // `#.##` shows 5 without a point.
-                let is_optional = |part: &Part| *part == Part::Digit('#');
-                let places = parts.iter().skip_while(|part| **part != Part::Point).skip(1);
-                let mut places = places.take_while(|part| matches!(part, Part::Digit(_)));
-                if after.iter().any(|digit| *digit != 0) || after.is_empty() || !places.all(is_optional) {
+                // `#.##` shows 5 without a point, as in LibreOffice. `0.##` shows `5.`, as in Excel.
+                let is_required = |part: &Part| matches!(part, Part::Digit('0' | '?'));
+                if after.iter().any(|digit| *digit != 0) || after.is_empty() || parts.iter().any(is_required)
+                {
                     out.push(locale.decimal);
                 }
             }

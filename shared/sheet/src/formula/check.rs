@@ -27,7 +27,15 @@ pub fn check(formula: &str) -> Result<usize, FormulaError> {
 /// has no opening one, [`FormulaError::Quote`] if a quote is not closed.
 pub fn nesting(formula: &str) -> Result<usize, FormulaError> {
     let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
-    for c in formula.chars() {
+    let mut column_end = 0;
+    for (at, c) in formula.char_indices() {
+        if c == '[' && quote.is_none() && at >= column_end {
+            // The name of a column may have any letters. No engine gets it.
+            column_end = at + super::scan::bracketed_len(&formula[at..]).unwrap_or(0);
+        }
+        if at < column_end {
+            continue;
+        }
         if let Some(end) = quote {
             // A doubled quote closes and opens again, which makes no difference for the count.
             if c == end {

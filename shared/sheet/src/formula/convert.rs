@@ -7,9 +7,9 @@ use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use super::check::check;
 use super::scan::{self, Piece};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
-use super::{FormulaError, REF_ERROR};
+use super::{FormulaError, REF_ERROR, structured};
 use crate::address::{Corner, Part, Reference};
-use crate::{CellRange, Dimension, Sheet, Workbook};
+use crate::{CellRange, Dimension, Position, Sheet, Workbook};
 
 /// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A
 /// reference to a missing sheet stays as it was typed.
@@ -36,6 +36,7 @@ pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, Fo
         }
     }
     out.extend(std::iter::repeat_n(')', open));
+    let out = structured::store(out, workbook, sheet);
     if out.len() > FORMULA_STORED_BYTES_MAX { Err(FormulaError::TooLong) } else { Ok(out) }
 }
 
@@ -53,10 +54,30 @@ pub fn show_with(
     push_name: impl Fn(&mut String, &Sheet),
 ) -> String {
     let mut out = String::with_capacity(stored.len());
+    let (mut has_heading, mut is_nameless) = (false, false);
     for piece in stored::pieces(stored) {
+        if std::mem::take(&mut is_nameless)
+            && matches!(piece, stored::Piece::Text(text) if text.starts_with(']'))
+        {
+            out.push_str(REF_ERROR);
+        }
         match piece {
+            // The heading replaces the name that the column had.
+            stored::Piece::Text(text) if std::mem::take(&mut has_heading) => {
+                out.push_str(&text[text.find(']').unwrap_or(0)..])
+            }
             stored::Piece::Text(text) => out.push_str(text),
             stored::Piece::Broken => out.push_str(REF_ERROR),
+            stored::Piece::Reference(reference) if out.ends_with('[') || out.ends_with("[@") => {
+                let heading = reference.sheet.and_then(|id| workbook.sheet(id)).and_then(|into| {
+                    let cell = CellRange::from(&shown(into, &reference)?);
+                    structured::heading(into, Position { row: cell.first_row, col: cell.first_col })
+                });
+                has_heading = heading.is_some();
+                out.push_str(&heading.unwrap_or_default());
+                // Without any name, the brackets would mean the whole table.
+                is_nameless = !has_heading;
+            }
             stored::Piece::Reference(reference) => {
                 let into = reference.sheet.or(sheet).and_then(|id| workbook.sheet(id));
                 match into.and_then(|into| Some((into, shown(into, &reference)?))) {

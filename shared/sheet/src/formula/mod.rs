@@ -10,10 +10,8 @@
 //! - [`scan`]: splits a typed formula into text and references.
 //! - [`stored`]: reads and writes the stored form.
 //! - [`convert`]: converts between both forms: [`store`], [`show`], [`shift`].
-//! - [`references`]: references in a formula that is being typed. [`functions`]: help with functions.
-//! - `functions.tsv`: functions that are offered while people type, in English and in Spanish. Columns: name,
-//!   arguments, result. An argument in `[]` can be left out. `numbers…` can be repeated. `…` alone repeats
-//!   the two arguments before it.
+//! - [`references`]: references in a formula that is being typed. [`structured`]: references to tables.
+//! - [`functions`]: the table of all functions, with help and facts.
 //! - [`check`]: limits on length and nesting, checked before any engine parses a formula.
 
 pub mod check;
@@ -22,6 +20,7 @@ pub mod functions;
 pub mod references;
 pub mod scan;
 pub mod stored;
+pub mod structured;
 
 pub use check::check;
 pub(crate) use convert::map_references;

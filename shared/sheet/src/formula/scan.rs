@@ -66,6 +66,12 @@ impl<'a> Scan<'a> {
                 let name = self.rest()[1..len - 1].replace("''", "'");
                 self.sheet_or_text(len, Cow::Owned(name));
             }
+            '[' => {
+                // The name of a column may look like a cell.
+                let len =
+                    bracketed_len(self.rest()).filter(|len| !self.rest()[..*len].contains([OPEN, CLOSE]));
+                self.at += len.unwrap_or(1);
+            }
             OPEN | CLOSE => return Err(FormulaError::Character(c)),
             _ if is_word(c) => self.word(),
             _ => self.at += c.len_utf8(),
@@ -76,7 +82,7 @@ impl<'a> Scan<'a> {
     /// Reads a reference, a number, a name, a function, or the name of a sheet.
     fn word(&mut self) {
         let rest = self.rest();
-        if let Some((target, len)) = Reference::read(rest) {
+        if let Some((target, len)) = Reference::read(rest).filter(|(_, len)| !rest[*len..].starts_with('[')) {
             self.push_reference(None, target, self.at, len);
             return;
         }
@@ -128,6 +134,22 @@ pub(super) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError>
     }
 }
 
-fn is_word(c: char) -> bool {
+/// Returns the length in bytes of the square brackets at the start of a text. `'` escapes a letter in them.
+pub fn bracketed_len(text: &str) -> Option<usize> {
+    let (mut depth, mut letters) = (0, text.strip_prefix('[')?.char_indices());
+    loop {
+        match letters.next()? {
+            (_, '\'') => _ = letters.next(),
+            // Brackets are nested only once. So no text is searched again and again.
+            (_, '[') if depth > 0 => return None,
+            (_, '[') => depth += 1,
+            (at, ']') if depth == 0 => return Some(at + 2),
+            (_, ']') => depth -= 1,
+            _ => {}
+        }
+    }
+}
+
+pub(super) fn is_word(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '.' | '$' | '\\')
 }

@@ -2,9 +2,9 @@
 
 use plotters::chart::ChartBuilder;
 use plotters::prelude::{Color, PathElement};
-use rustidocs_sheet::ChartKind;
+use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::picture::{Frame, LETTERS, Outcome, Sketch, style, units};
+use super::picture::{Frame, LETTERS, Outcome, Side, Sketch, UNITS, style, units, write};
 use super::plot::{Plot, Unfit};
 use super::scale::Scale;
 use super::series::{self, Room};
@@ -18,20 +18,36 @@ const AFTER: f64 = 14.0;
 
 /// Draws the axes and the series.
 pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame) -> Outcome {
-    let (is_bar, is_scatter) = (plot.kind == ChartKind::Bar, plot.kind == ChartKind::Scatter);
+    let (is_bar, is_scatter) = (plot.kind == ChartKind::Bar, !plot.across.is_empty());
     let has_bars = is_bar || plot.kind == ChartKind::Column;
     // Bars always begin at zero. Points need not show it.
     let zero_share = match plot.kind {
-        ChartKind::Column | ChartKind::Bar => f64::INFINITY,
+        ChartKind::Column | ChartKind::Bar | ChartKind::Area => f64::INFINITY,
         ChartKind::Line => 0.8,
-        ChartKind::Scatter | ChartKind::Pie => 0.2,
+        _ => 0.2,
     };
     let below = LETTERS + 3.0 * MARK;
     let height = frame.height - below;
-    let numbers = |steps: f64| {
-        let values = plot.series.iter().flat_map(|series| series.values.iter().flatten().copied());
-        Scale::of_numbers(values, zero_share, steps, plot.format.as_deref(), &plot.locale)
+    let mut spans = series::spans(plot);
+    let has_second = !is_bar
+        && plot.series.iter().any(|it| it.is_secondary)
+        && plot.series.iter().any(|it| !it.is_secondary);
+    let scale = |steps: f64, second: bool, code: Option<&str>| {
+        let own =
+            spans.iter().zip(&plot.series).filter(|(_, series)| !has_second || series.is_secondary == second);
+        Scale::of_numbers(
+            own.flat_map(|(spans, _)| spans.iter().flatten().map(|(_, end)| *end)),
+            zero_share,
+            steps,
+            code,
+            &plot.locale,
+        )
     };
+    let format = if plot.stacking == Stacking::Percent { Some("0%") } else { plot.format.as_deref() };
+    let numbers = |steps: f64| scale(steps, false, format);
+    let second = has_second
+        .then(|| scale((height / 36.0).clamp(1.0, 10.0), true, plot.second_format.as_deref()))
+        .transpose()?;
     // The axis at the side comes first, because its texts take room from the other one.
     let up = if is_bar {
         Scale::of_names(&plot.points, height, false, LETTERS)
@@ -39,11 +55,14 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
         numbers((height / 36.0).clamp(1.0, 10.0))?
     };
     let beside = (up.widest(LETTERS) + 3.0 * MARK).min(frame.width * 0.4);
-    let mut width = frame.width - beside - AFTER;
+    let right = second.as_ref().map_or(0.0, |second| second.widest(LETTERS).min(frame.width * 0.3));
+    let mut width = frame.width - beside - AFTER - right;
     let across = if is_bar {
         spread(width, numbers)?
     } else if is_scatter {
-        let (values, code) = (|| plot.across.iter().flatten().copied(), plot.across_format.as_deref());
+        let own = || plot.series.iter().flat_map(|series| series.across.iter().flatten());
+        let (values, code) =
+            (|| plot.across.iter().chain(own()).flatten().copied(), plot.across_format.as_deref());
         spread(width, |steps| Scale::of_numbers(values(), zero_share, steps, code, &plot.locale))?
     } else {
         Scale::of_names(&plot.points, width, true, LETTERS)
@@ -60,7 +79,7 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
 
     let place = sketch
         .clone()
-        .shrink((units(frame.x), units(frame.y)), (units(frame.width - after), units(frame.height)));
+        .shrink((units(frame.x), units(frame.y)), (units(frame.width - after - right), units(frame.height)));
     let mut chart = ChartBuilder::on(&place)
         .x_label_area_size(units(below))
         .y_label_area_size(units(beside))
@@ -83,7 +102,24 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
             if is_bar { [(0.0, up.low), (0.0, up.high)] } else { [(across.low, 0.0), (across.high, 0.0)] };
         chart.draw_series([PathElement::new(zero, theme.axis.stroke_width(line))])?;
     }
-    series::draw(plot, theme, &mut chart, room, (&across, &up))
+    if let Some(second) = second {
+        let placed =
+            |value: f64| up.low + (value - second.low) / (second.high - second.low) * (up.high - up.low);
+        for (value, text) in &second.marks {
+            let (x, y) = chart.backend_coord(&(across.high, placed(*value)));
+            write(
+                sketch,
+                text,
+                theme.quiet,
+                Side::After,
+                (f64::from(x) / UNITS + 2.0 * MARK, f64::from(y) / UNITS),
+            )?;
+        }
+        let own = spans.iter_mut().zip(&plot.series).filter(|(_, series)| series.is_secondary);
+        own.flat_map(|(spans, _)| spans.iter_mut().flatten())
+            .for_each(|span| *span = (placed(span.0).max(up.low), placed(span.1)));
+    }
+    series::draw((plot, &spans), theme, &mut chart, room, (&across, &up))
 }
 
 /// Returns the scale of a horizontal axis with as many numbers as have room.

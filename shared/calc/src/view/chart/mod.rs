@@ -4,11 +4,10 @@
 //!
 //! - [`plot`]: reads what a chart shows from the cells: names and numbers.
 //! - [`picture`]: draws it as SVG, with the crate plotters. `axes`, `series`, `pie`, `legend`: its parts.
-//! - `scale`: round numbers for an axis. `letters`: texts that fit. `theme`: colours.
+//! - `scale`: round numbers for an axis. `theme`: colours.
 
 mod axes;
 mod legend;
-mod letters;
 pub mod picture;
 mod pie;
 pub mod plot;
@@ -16,6 +15,7 @@ mod scale;
 mod series;
 mod theme;
 
+use super::letters;
 pub use plot::{Plot, Unfit};
 
 #[cfg(test)]

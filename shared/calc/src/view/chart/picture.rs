@@ -4,11 +4,14 @@ use plotters::coord::Shift;
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind, IntoDrawingArea};
 use plotters::prelude::{FontStyle, IntoFont, RGBColor, SVGBackend, TextStyle};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
-use rustidocs_sheet::ChartKind;
+use rustidocs_sheet::style::{VerticalAlign, rgb};
+use rustidocs_sheet::{ChartKind, Style};
 
 use super::plot::{Plot, Unfit};
 use super::theme::Theme;
 use super::{axes, legend, letters, pie};
+use crate::view::marks::{self, Mark};
+use crate::view::rendered::{RenderedCell, fonts};
 
 /// Units of the picture in a pixel. Coordinates are whole numbers, and lines of whole pixels would be uneven.
 pub(super) const UNITS: f64 = 4.0;
@@ -60,6 +63,9 @@ impl Plot {
     /// [`Unfit`] if the numbers do not suit this kind of chart: they fit on no axis, there are too many bars
     /// or slices, or a pie has negative numbers or only zeros.
     pub fn svg(&self, is_dark: bool) -> Result<String, Unfit> {
+        if !self.kind.draws_cells() {
+            return Ok(self.object());
+        }
         let size = self.size.map(|pixels| pixels * UNITS as u32);
         let mut svg = String::new();
         let outcome = {
@@ -72,6 +78,44 @@ impl Plot {
             Err(Stopped::Unfit(why)) => Err(why),
             Err(Stopped::Failed) => Err(Unfit::Range),
         }
+    }
+
+    /// Draws a picture or a text box.
+    fn object(&self) -> String {
+        let ([width, height], style) = (self.size.map(f64::from), &self.style);
+        let whole = [0.0, 0.0, width, height];
+        let inside = match &self.picture {
+            Some(picture) => format!(
+                r#"<image width="{width}" height="{height}" preserveAspectRatio="none" href="{}"/>"#,
+                picture.address()
+            ),
+            None => {
+                let Style { bold, italic, underline, .. } = *style;
+                let cell = RenderedCell {
+                    text: self.title.clone(),
+                    align: style.align.unwrap_or_default(),
+                    vertical: style.vertical.unwrap_or(VerticalAlign::Top),
+                    color: style.color.clone(),
+                    scale: Some(style.scale()),
+                    font: style.family().map(fonts),
+                    wrap: true,
+                    bold,
+                    italic,
+                    underline,
+                    ..RenderedCell::default()
+                };
+                let paper = style.fill.as_deref().and_then(rgb).map(|color| Mark::Fill(whole, color));
+                marks::svg(
+                    &paper
+                        .into_iter()
+                        .chain(marks::text(&cell, [4.0, 2.0, width - 8.0, height - 4.0], whole))
+                        .collect::<Vec<_>>(),
+                )
+            }
+        };
+        format!(
+            r#"<svg width="{width}" height="{height}" viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">{inside}</svg>"#
+        )
     }
 
     fn draw(&self, sketch: &Sketch<'_>, theme: &Theme) -> Outcome {
@@ -90,7 +134,7 @@ impl Plot {
             return pie::draw(self, sketch, theme, frame);
         }
         if self.series.len() > 1 {
-            let names = self.series.iter().map(|series| (theme.color(series.color), series.name.clone()));
+            let names = self.series.iter().map(|series| (theme.of_series(series), series.name.clone()));
             let room = Frame { height: frame.height / 3.0, ..frame };
             let used = legend::draw(sketch, theme, &names.collect::<Vec<_>>(), room, false)?;
             frame = frame.below(used + 8.0);

@@ -1,7 +1,11 @@
 //! What a chart shows: names and numbers, read from the cells.
 
 use rustidocs_sheet::address::column_name;
-use rustidocs_sheet::{Axis, CellKey, CellRange, Chart, ChartKind, DataLayout, Locale, Position, Sheet};
+use rustidocs_sheet::chart::{self, Picture};
+use rustidocs_sheet::format::{NumberFormat, NumberKind};
+use rustidocs_sheet::{
+    CellKey, CellRange, Chart, ChartKind, Locale, Position, Sheet, Stacking, Style, Workbook, formula, style,
+};
 use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
@@ -10,7 +14,7 @@ use crate::Values;
 const NAME_CHARS_MAX: usize = 80;
 
 /// What a chart shows. Equal plots have equal pictures.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Plot {
     /// Kind of the chart.
     pub kind: ChartKind,
@@ -20,7 +24,7 @@ pub struct Plot {
     pub size: [u32; 2],
     /// Names of the points of all series.
     pub points: Vec<String>,
-    /// Horizontal coordinates of the points. Only a scatter chart has them.
+    /// Horizontal coordinates of the points. A scatter chart has them, and lines over dates.
     pub across: Vec<Option<f64>>,
     /// The series with numbers.
     pub series: Vec<Series>,
@@ -30,10 +34,18 @@ pub struct Plot {
     pub format: Option<String>,
     /// Formats of numbers for the person who looks.
     pub locale: Locale,
+    /// How the series lie on each other.
+    pub stacking: Stacking,
+    /// Number format of the values at the second axis.
+    pub second_format: Option<String>,
+    /// The picture, if the chart is one.
+    pub picture: Option<Picture>,
+    /// The style of a text box.
+    pub style: Style,
 }
 
 /// A series of values.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Series {
     /// Its name, or that of its column or row.
     pub name: String,
@@ -41,6 +53,31 @@ pub struct Series {
     pub color: usize,
     /// A value for each point. `None` if the cell has no number.
     pub values: Vec<Option<f64>>,
+    /// Its own horizontal coordinates, if they are others than those of the plot.
+    pub across: Option<Vec<Option<f64>>>,
+    /// Its own colour: red, green and blue.
+    pub own_color: Option<[u8; 3]>,
+    /// True if it is a line, whatever the kind of the chart is.
+    pub is_line: bool,
+    /// True if it belongs to the axis at the right.
+    pub is_secondary: bool,
+}
+
+/// The visible cells of a range.
+#[derive(Clone)]
+struct Cells<'w> {
+    sheet: &'w Sheet,
+    keys: Vec<CellKey>,
+}
+
+/// A series before its cells are read.
+struct Source<'w> {
+    name: Option<String>,
+    /// Its row or column.
+    place: String,
+    points: Option<Cells<'w>>,
+    values: Cells<'w>,
+    look: chart::Series,
 }
 
 /// Reasons why there is no picture.
@@ -97,99 +134,217 @@ impl Values {
     /// [`Unfit::Deleted`] if the cells were deleted, [`Unfit::TooMany`] or [`Unfit::TooManySeries`] if there
     /// are too many. [`Unfit::NoNumbers`] or [`Unfit::NoCoordinates`] if the numbers that the chart needs are
     /// missing.
-    pub fn plot(&self, sheet: &Sheet, chart: &Chart) -> Result<Plot, Unfit> {
-        let range = self.drawn_range(sheet, chart)?;
-        let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
-        let shown = |axis: Axis, first: usize, last: usize| -> Vec<usize> {
-            let lines = sheet.dimension(axis);
-            let is_shown = |at: &usize| lines.at(*at).is_some_and(|line| lines.is_seen(line));
-            (first..=last).filter(is_shown).collect()
+    pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, Unfit> {
+        let Chart { kind, size, stacking, .. } = *chart;
+        let mut plot = Plot {
+            kind,
+            size,
+            stacking,
+            title: chart.title.clone(),
+            locale: *sheet.locale(),
+            ..Plot::default()
         };
-        let rows = shown(Axis::Row, range.first_row + usize::from(header_row), range.last_row);
-        let cols = shown(Axis::Col, range.first_col + usize::from(header_col), range.last_col);
-        let top = header_row.then_some(range.first_row);
-        let side = header_col.then_some(range.first_col);
-        // `names` has the names of the series, and `labels` those of the points.
-        let (mut points, lines, names, labels) =
-            if series_in_rows { (cols, rows, side, top) } else { (rows, cols, top, side) };
-        let cell = |point: usize, line: usize| -> Option<CellKey> {
-            if series_in_rows { sheet.key_at(line, point) } else { sheet.key_at(point, line) }
-        };
-        let number = |point, line| {
-            cell(point, line).and_then(|key| self.number(sheet, key)).filter(|number| number.is_finite())
-        };
-        let text = |key: Option<CellKey>| key.map_or_else(String::new, |key| name(&self.shown(sheet, key)));
-        let is_empty = |point: usize| {
-            lines.iter().all(|line| number(point, *line).is_none())
-                && labels.is_none_or(|labels| text(cell(point, labels)).is_empty())
-        };
-        while points.last().is_some_and(|last| is_empty(*last)) {
-            points.pop();
+        if !kind.draws_cells() {
+            return Ok(Plot { picture: chart.picture.clone(), style: chart.style.clone(), ..plot });
         }
-
-        let series = lines.iter().enumerate().map(|(color, line)| {
-            let values: Vec<Option<f64>> = points.iter().map(|point| number(*point, *line)).collect();
-            let given = names.map_or_else(String::new, |names| text(cell(names, *line)));
-            let place = if series_in_rows { (line + 1).to_string() } else { column_name(*line) };
-            Series { name: if given.is_empty() { place } else { given }, color, values }
-        });
-        let series = series.filter(|series| series.values.iter().any(Option::is_some));
-        let mut series: Vec<Series> = series.take(CHART_SERIES_MAX + 1).collect();
-        let is_pie = chart.kind == ChartKind::Pie;
-        let is_alone = series.len() == 1;
-        if is_pie {
-            series.truncate(1);
+        let mut sources: Vec<(usize, Source<'_>)> =
+            self.sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
+        sources.retain(|(_, source)| self.numbers(&source.values).iter().any(Option::is_some));
+        let mut labels = sources.first().ok_or(Unfit::NoNumbers)?.1.points.clone();
+        // Dates are for an axis. As bars, they would dwarf all others.
+        if sources.iter().any(|(_, source)| !self.are_dates(&source.values)) {
+            let dates: Vec<_> =
+                sources.extract_if(.., |(_, source)| self.are_dates(&source.values)).collect();
+            labels = labels.or_else(|| dates.into_iter().next().map(|(_, source)| source.values));
         }
-        let first = series.first().ok_or(Unfit::NoNumbers)?;
-        if series.len() > CHART_SERIES_MAX {
+        let (is_pie, is_alone) = (kind == ChartKind::Pie, sources.len() == 1);
+        sources.truncate(if is_pie { 1 } else { CHART_SERIES_MAX + 1 });
+        if sources.len() > CHART_SERIES_MAX {
             return Err(Unfit::TooManySeries);
         }
-        let title = match &chart.title[..] {
-            "" if is_alone && names.is_some() || is_pie && !is_alone => first.name.clone(),
+        let names: Vec<String> = labels
+            .iter()
+            .flat_map(|it| it.keys.iter().map(|key| name(&self.shown(it.sheet, *key))))
+            .collect();
+        let is_scatter = kind == ChartKind::Scatter;
+        plot.series = sources
+            .iter()
+            .map(|(color, source)| Series {
+                name: source
+                    .name
+                    .clone()
+                    .filter(|name| !name.is_empty())
+                    .unwrap_or_else(|| source.place.clone()),
+                color: *color,
+                values: self.numbers(&source.values),
+                across: source
+                    .points
+                    .as_ref()
+                    .filter(|own| {
+                        is_scatter
+                            && labels
+                                .as_ref()
+                                .is_none_or(|all| all.keys != own.keys || all.sheet.id() != own.sheet.id())
+                    })
+                    .map(|own| self.numbers(own)),
+                own_color: source.look.color.as_deref().and_then(style::rgb),
+                is_line: source.look.is_line,
+                is_secondary: source.look.is_secondary,
+            })
+            .collect();
+        let ends = plot.series.iter().filter_map(|series| series.values.iter().rposition(Option::is_some));
+        let count =
+            ends.chain(names.iter().rposition(|name| !name.is_empty())).max().map_or(0, |last| last + 1);
+        plot.series.iter_mut().for_each(|series| series.values.resize(count, None));
+        let (Some((_, first)), Some(Series { name: first_name, .. })) =
+            (sources.first(), plot.series.first())
+        else {
+            return Err(Unfit::NoNumbers);
+        };
+        match &chart.title[..] {
+            "" if is_alone && first.name.is_some() || is_pie && !is_alone => {
+                plot.title.clone_from(first_name)
+            }
             // A pie shows only one of several series, and says which.
-            title if is_pie && !is_alone => format!("{title}: {}", first.name),
-            title => title.to_owned(),
+            title if is_pie && !is_alone => plot.title = format!("{title}: {first_name}"),
+            _ => {}
+        }
+        let format = |second| {
+            self.format(&sources.iter().find(|(_, source)| source.look.is_secondary == second)?.1.values)
         };
-        let format = |line: usize| {
-            let key = points.iter().find(|point| number(**point, line).is_some());
-            key.and_then(|point| Some(sheet.shown_format(cell(*point, line)?)?.into_owned()))
-        };
-        let is_scatter = chart.kind == ChartKind::Scatter;
-        let across: Vec<Option<f64>> = match labels {
-            _ if !is_scatter => Vec::new(),
-            Some(labels) => points.iter().map(|point| number(*point, labels)).collect(),
-            None => (1..=points.len()).map(|place| Some(place as f64)).collect(),
-        };
+        (plot.format, plot.second_format) = (format(false), format(true));
+        let mut across = labels
+            .as_ref()
+            .map_or_else(|| (1..=count).map(|place| Some(place as f64)).collect(), |it| self.numbers(it));
+        across.resize(count, None);
+        let is_timeline = matches!(kind, ChartKind::Line | ChartKind::Area)
+            && labels.as_ref().is_some_and(|labels| self.are_dates(labels))
+            && across.len() > 1
+            && across.windows(2).all(|two| two[0].is_some() && two[0] < two[1]);
         if is_scatter && across.iter().all(Option::is_none) {
             return Err(Unfit::NoCoordinates);
         }
-        let point_name = |(place, point): (usize, &usize)| match labels {
-            Some(labels) => text(cell(*point, labels)),
-            None => (place + 1).to_string(),
-        };
-        Ok(Plot {
-            kind: chart.kind,
-            title,
-            size: chart.size,
-            points: if is_scatter { Vec::new() } else { points.iter().enumerate().map(point_name).collect() },
-            across,
-            across_format: labels.filter(|_| is_scatter).and_then(format),
-            format: lines.get(first.color).and_then(|line| format(*line)),
-            series,
-            locale: *sheet.locale(),
-        })
+        if is_scatter || is_timeline {
+            (plot.across, plot.across_format) =
+                (across, labels.as_ref().and_then(|labels| self.format(labels)));
+        }
+        if !is_scatter {
+            let point = |place: usize| {
+                if labels.is_some() {
+                    names.get(place).cloned().unwrap_or_default()
+                } else {
+                    (place + 1).to_string()
+                }
+            };
+            plot.points = (0..count).map(point).collect();
+        }
+        Ok(plot)
     }
 
-    /// The cells of a chart, without those after the last content.
-    fn drawn_range(&self, sheet: &Sheet, chart: &Chart) -> Result<CellRange, Unfit> {
-        let mut range = chart.range(sheet).ok_or(Unfit::Deleted)?;
-        if range.cells() > CHART_CELLS_MAX {
-            let Position { row, col } = self.used(sheet);
-            range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
-            range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
+    /// Returns the series of a chart: its own ones, or the rows or columns of its range.
+    fn sources<'w>(
+        &self,
+        workbook: &'w Workbook,
+        sheet: &'w Sheet,
+        chart: &Chart,
+    ) -> Result<Vec<Source<'w>>, Unfit> {
+        let mut room = CHART_CELLS_MAX;
+        let mut fit = |(sheet, mut range): (&'w Sheet, CellRange)| {
+            if range.cells() > room {
+                let Position { row, col } = self.used(sheet);
+                range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
+                range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
+            }
+            room = room.checked_sub(range.cells()).ok_or(Unfit::TooMany)?;
+            Ok((sheet, range))
+        };
+        let mut all = Vec::new();
+        for series in &chart.series {
+            let mut cells = series.cells.each_ref().map(|stored| formula::referred(stored, workbook));
+            cells =
+                [cells[0], cells[1].map(&mut fit).transpose()?, Some(fit(cells[2].ok_or(Unfit::Deleted)?)?)];
+            all.push((cells, series.clone()));
         }
-        if range.cells() > CHART_CELLS_MAX { Err(Unfit::TooMany) } else { Ok(range) }
+        if all.is_empty() {
+            let (_, range) = fit((sheet, chart.range(sheet).ok_or(Unfit::Deleted)?))?;
+            all.extend(
+                chart
+                    .layout
+                    .series(range)
+                    .map(|cells| (cells.map(|it| it.map(|it| (sheet, it))), chart::Series::default())),
+            );
+        }
+        let source =
+            |([named, points, values], look): ([Option<(&'w Sheet, CellRange)>; 3], chart::Series)| {
+                let (sheet, range) = values?;
+                let is_row = if chart.series.is_empty() {
+                    chart.layout.series_in_rows
+                } else {
+                    range.rows() == 1 && range.cols() > 1
+                };
+                let text = |(sheet, range): (&Sheet, CellRange)| {
+                    Some(name(&self.shown(sheet, sheet.key_at(range.first_row, range.first_col)?)))
+                };
+                Some(Source {
+                    name: named
+                        .and_then(text)
+                        .or_else(|| Some(name(&look.name)).filter(|name| !name.is_empty())),
+                    place: if is_row {
+                        (range.first_row + 1).to_string()
+                    } else {
+                        column_name(range.first_col)
+                    },
+                    // Names in several columns are levels, of which the last one is shown.
+                    points: points.map(|(sheet, all)| {
+                        visible(
+                            sheet,
+                            if is_row {
+                                CellRange { first_row: all.last_row, ..all }
+                            } else if all.rows() > 1 {
+                                CellRange { first_col: all.last_col, ..all }
+                            } else {
+                                all
+                            },
+                            is_row,
+                        )
+                    }),
+                    values: Some(visible(sheet, range, is_row)).filter(|_| is_seen(sheet, range, is_row))?,
+                    look,
+                })
+            };
+        Ok(all.into_iter().filter_map(source).collect())
     }
+
+    fn numbers(&self, cells: &Cells<'_>) -> Vec<Option<f64>> {
+        cells
+            .keys
+            .iter()
+            .map(|key| self.number(cells.sheet, *key).filter(|number| number.is_finite()))
+            .collect()
+    }
+
+    /// Returns the format of the first number.
+    fn format(&self, cells: &Cells<'_>) -> Option<String> {
+        let key = cells.keys.iter().find(|key| self.number(cells.sheet, **key).is_some())?;
+        Some(cells.sheet.shown_format(*key)?.into_owned())
+    }
+
+    fn are_dates(&self, cells: &Cells<'_>) -> bool {
+        let format = self.format(cells).and_then(|code| NumberFormat::checked(&code));
+        format.is_some_and(|format| format.number_kind() == NumberKind::DateTime && format.is_dated().0)
+    }
+}
+
+/// Returns the cells of a row without those in hidden columns, or the other way round.
+fn visible(sheet: &Sheet, range: CellRange, is_row: bool) -> Cells<'_> {
+    let keys = range.positions().filter(|at| is_seen(sheet, CellRange::cell(*at), !is_row));
+    Cells { sheet, keys: keys.filter_map(|at| sheet.key_at(at.row, at.col)).collect() }
+}
+
+/// Returns true if the first row or the first column of a range is not hidden.
+fn is_seen(sheet: &Sheet, range: CellRange, is_row: bool) -> bool {
+    let (lines, at) = if is_row { (sheet.rows(), range.first_row) } else { (sheet.cols(), range.first_col) };
+    lines.at(at).is_some_and(|line| lines.is_seen(line))
 }
 
 /// Returns a text that an SVG file may contain, in one line.

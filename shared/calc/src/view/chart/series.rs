@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use foldhash::fast::FixedState;
 use plotters::chart::ChartContext;
 use plotters::coord::cartesian::Cartesian2d;
-use plotters::prelude::{Circle, Color, PathElement, Rectangle, SVGBackend};
-use rustidocs_sheet::ChartKind;
+use plotters::prelude::{Circle, Color, PathElement, Polygon, Rectangle, SVGBackend};
+use rustidocs_sheet::{ChartKind, Stacking};
 
 use super::picture::{Outcome, units};
 use super::plot::{Plot, Series};
@@ -34,29 +34,95 @@ pub(super) struct Room {
     pub(super) height: f64,
 }
 
-/// Draws all series.
+/// Where a value begins and ends on the axis of values.
+pub(super) type Span = Option<(f64, f64)>;
+
+/// Returns the spans of each series. Stacked ones begin where those before them end, on each side of 0.
+pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
+    let is_stacked = |series: &Series| {
+        plot.stacking != Stacking::None
+            && !series.is_line
+            && !series.is_secondary
+            && plot.kind != ChartKind::Scatter
+    };
+    let sum = |point: usize| {
+        plot.series
+            .iter()
+            .filter(|it| is_stacked(it))
+            .filter_map(|it| *it.values.get(point)?)
+            .map(f64::abs)
+            .sum::<f64>()
+    };
+    let mut ends = vec![[0.0; 2]; plot.series.first().map_or(0, |series| series.values.len())];
+    let of_series = |series: &Series| {
+        let span = |(point, (value, ends)): (usize, (&Option<f64>, &mut [f64; 2]))| {
+            if !is_stacked(series) {
+                return Some((0.0, (*value)?));
+            }
+            let value = if plot.stacking == Stacking::Percent {
+                (*value)? / sum(point).max(f64::MIN_POSITIVE)
+            } else {
+                (*value)?
+            };
+            let end = &mut ends[usize::from(value < 0.0)];
+            *end += value;
+            Some((*end - value, *end))
+        };
+        series.values.iter().zip(&mut ends).enumerate().map(span).collect()
+    };
+    plot.series.iter().map(of_series).collect()
+}
+
+/// Draws all series. Lines lie over the others.
 pub(super) fn draw(
-    plot: &Plot,
+    (plot, spans): (&Plot, &[Vec<Span>]),
     theme: &Theme,
     chart: &mut Chart<'_>,
     room: Room,
     (across, up): (&Scale, &Scale),
 ) -> Outcome {
-    for (place, series) in plot.series.iter().enumerate() {
-        let color = theme.color(series.color);
-        match plot.kind {
+    let mut all: Vec<_> = plot.series.iter().zip(spans).enumerate().collect();
+    all.sort_by_key(|(_, (series, _))| series.is_line);
+    for (place, (series, spans)) in all {
+        let color = theme.of_series(series);
+        let x = |point: usize| match series.across.as_ref().unwrap_or(&plot.across) {
+            own if own.is_empty() => Some(point as f64 + 0.5),
+            own => *own.get(point)?,
+        };
+        let points: Vec<Option<(f64, (f64, f64))>> =
+            spans.iter().enumerate().map(|(point, span)| x(point).zip(*span)).collect();
+        // A point without a number interrupts a line.
+        let runs = points.split(Option::is_none).filter(|run| !run.is_empty());
+        let tops = |run: &[Option<(f64, (f64, f64))>]| {
+            run.iter().flatten().map(|(x, (_, end))| (*x, *end)).collect::<Vec<Point>>()
+        };
+        let thin = |line| {
+            if plot.kind == ChartKind::Scatter {
+                line
+            } else {
+                thinned(line, room.width / (across.high - across.low))
+            }
+        };
+        match if series.is_line && plot.kind != ChartKind::Bar { ChartKind::Line } else { plot.kind } {
             ChartKind::Column | ChartKind::Bar => {
-                chart.draw_series(bars(plot, place).map(|bar| Rectangle::new(bar, color.filled())))?;
+                chart.draw_series(bars(plot, place, spans).map(|bar| Rectangle::new(bar, color.filled())))?;
+            }
+            ChartKind::Area => {
+                let outline = |run: &[Option<(f64, (f64, f64))>]| {
+                    let below = thin(run.iter().flatten().map(|(x, (start, _))| (*x, *start)).collect());
+                    thin(tops(run)).into_iter().chain(below.into_iter().rev()).collect::<Vec<Point>>()
+                };
+                chart.draw_series(runs.map(|run| Polygon::new(outline(run), color.mix(0.75).filled())))?;
             }
             ChartKind::Line => {
                 let mut dots: Vec<Point> = Vec::new();
                 let mut lines: Vec<Vec<Point>> = Vec::new();
-                for line in unbroken(series) {
+                for line in runs.map(tops) {
                     if line.len() == 1 || series.values.len() <= DOTTED_MAX {
                         dots.extend(&line);
                     }
                     if line.len() > 1 {
-                        lines.push(thinned(line, room.width / series.values.len() as f64));
+                        lines.push(thin(line));
                     }
                 }
                 let style = color.stroke_width(units(2.0).unsigned_abs());
@@ -64,9 +130,8 @@ pub(super) fn draw(
                 let dots = apart(dots, DOTS_MAX / plot.series.len(), room, (across, up));
                 chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(2.5), color.filled())))?;
             }
-            ChartKind::Scatter | ChartKind::Pie => {
-                let points = plot.across.iter().zip(&series.values);
-                let points: Vec<Point> = points.filter_map(|(x, y)| Some(((*x)?, (*y)?))).collect();
+            _ => {
+                let points = tops(&points);
                 let size = if points.len() > 500 { 2.0 } else { 3.5 };
                 let dots = apart(points, DOTS_MAX / plot.series.len(), room, (across, up));
                 chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(size), color.filled())))?;
@@ -79,40 +144,36 @@ pub(super) fn draw(
 /// Returns the width of one bar, pixels.
 pub(super) fn bar_width(plot: &Plot, room: Room) -> f64 {
     let length = if plot.kind == ChartKind::Bar { room.height } else { room.width };
-    length * BARS / (plot.points.len() * plot.series.len()).max(1) as f64
+    length * BARS / (plot.points.len() * (slot(plot, plot.series.len()).max(1))).max(1) as f64
 }
 
-/// Returns two corners of each bar of a series. The bars of a point lie side by side.
-fn bars(plot: &Plot, place: usize) -> impl Iterator<Item = [Point; 2]> + '_ {
-    let (count, width) = (plot.points.len() as f64, BARS / plot.series.len() as f64);
-    let values = plot.series[place].values.iter().enumerate();
-    values.filter_map(move |(point, value)| {
-        let start = point as f64 + (1.0 - BARS) / 2.0 + place as f64 * width;
-        let (end, value) = (start + width, (*value)?);
+/// Returns the number of bars that lie beside each other before that of the series at this position.
+fn slot(plot: &Plot, place: usize) -> usize {
+    let bars = plot.series[..place].iter().filter(|series| !series.is_line || plot.kind == ChartKind::Bar);
+    if plot.stacking == Stacking::None { bars.count() } else { 0 }
+}
+
+/// Returns two corners of each bar of a series.
+fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<Item = [Point; 2]> + 'a {
+    let (count, width) = (plot.points.len() as f64, BARS / slot(plot, plot.series.len()).max(1) as f64);
+    let before = (1.0 - BARS) / 2.0 + slot(plot, place) as f64 * width;
+    spans.iter().enumerate().filter_map(move |(point, span)| {
+        let (start, (from, to)) = (point as f64 + before, (*span)?);
+        let end = start + width;
         // The first bar from left to right is at the top.
         let is_bar = plot.kind == ChartKind::Bar;
-        Some(if is_bar { [(0.0, count - start), (value, count - end)] } else { [(start, 0.0), (end, value)] })
+        Some(if is_bar { [(from, count - start), (to, count - end)] } else { [(start, from), (end, to)] })
     })
 }
 
-/// Returns the lines of a series. A point without a number interrupts them.
-fn unbroken(series: &Series) -> Vec<Vec<Point>> {
-    let mut lines = vec![Vec::new()];
-    for (point, value) in series.values.iter().enumerate() {
-        match (value, lines.last_mut()) {
-            (Some(value), Some(line)) => line.push((point as f64 + 0.5, *value)),
-            (None, Some(line)) if !line.is_empty() => lines.push(Vec::new()),
-            _ => {}
-        }
-    }
-    lines.retain(|line| !line.is_empty());
-    lines
-}
-
 /// Keeps the first, lowest, highest and last point of each pixel. The line looks the same. `pixels` is the
-/// distance of two points.
+/// length of one unit of the horizontal axis.
 fn thinned(line: Vec<Point>, pixels: f64) -> Vec<Point> {
-    if pixels > 0.5 {
+    if line
+        .first()
+        .zip(line.last())
+        .is_none_or(|(first, last)| (last.0 - first.0) * pixels > 0.5 * line.len() as f64)
+    {
         return line;
     }
     let pixel = |point: &Point| (point.0 * pixels).floor();

@@ -32,7 +32,7 @@ fn change(document: &mut SheetDocument, change: ChartChange) {
 
 fn plot(document: &SheetDocument) -> Result<Plot, Unfit> {
     let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-    Values::default().plot(sheet, sheet.charts().next().unwrap().1)
+    Values::default().plot(document.workbook(), sheet, sheet.charts().next().unwrap().1)
 }
 
 fn of_kind(kind: ChartKind) -> ChartChange {
@@ -50,6 +50,7 @@ fn only_numbers_of_shown_cells_are_drawn() {
         name: name.to_owned(),
         color,
         values: values.to_vec(),
+        ..Series::default()
     };
     assert_eq!(shown.points, ["Tea", "Milk", "Salt"]);
     let price = series("Price", 0, [Some(3.0), None, None]);
@@ -137,17 +138,18 @@ proptest! {
     ) {
         let points = table[0].len();
         let series = table.iter().enumerate();
-        let series = series.map(|(color, values)| Series { name: title.clone(), color, values: values.clone() });
+        let series = series.map(|(color, values)| Series { name: title.clone(), color, values: values.clone(), ..Series::default() });
         let plot = Plot {
             kind,
             size,
             points: (0..points).map(|point| format!("{title}{point}")).collect(),
-            across: table[0].clone(),
+            across: if kind == ChartKind::Scatter { table[0].clone() } else { Vec::new() },
             series: series.collect(),
             across_format: code.map(str::to_owned),
             format: code.map(str::to_owned),
             locale: Locale::default(),
             title,
+            ..Plot::default()
         };
         if let Ok(svg) = plot.svg(false) {
             prop_assert!(svg.starts_with("<svg") && svg.trim_end().ends_with("</svg>"));

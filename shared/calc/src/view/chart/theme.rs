@@ -64,6 +64,13 @@ impl Theme {
         if is_dark { &DARK } else { &LIGHT }
     }
 
+    /// Returns the colour of a series: its own one, or the next of the theme.
+    pub(super) fn of_series(&self, series: &super::plot::Series) -> RGBColor {
+        series
+            .own_color
+            .map_or_else(|| self.color(series.color), |[red, green, blue]| RGBColor(red, green, blue))
+    }
+
     /// Returns the colour of a series or slice. After the first ten come lighter ones, and then darker ones.
     pub(super) fn color(&self, place: usize) -> RGBColor {
         let color = self.series[place % self.series.len()];

@@ -30,3 +30,21 @@ pub(super) fn cut(text: &str, size: f64, room: f64) -> String {
     short.truncate(short.trim_end().len());
     short + "…"
 }
+
+/// Breaks a text into lines that are at most this wide. A longer word has a line of its own.
+pub(super) fn wrapped(text: &str, size: f64, room: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for paragraph in text.split('\n') {
+        let (mut line, mut used) = (String::new(), 0.0);
+        for word in paragraph.split_inclusive(' ') {
+            if used > 0.0 && used + width(word.trim_end(), size) > room {
+                lines.push(std::mem::take(&mut line));
+                used = 0.0;
+            }
+            used += width(word, size);
+            line.push_str(word);
+        }
+        lines.push(line);
+    }
+    lines
+}

@@ -1,40 +1,40 @@
-//! OpenDocument sheets, as LibreOffice writes them (ODF 1.2). Their values, formulas and names are read.
+//! OpenDocument sheets, as LibreOffice writes them (ODF 1.2). calamine reads their values, formulas and
+//! names. `layout` reads what is around them, and `look` the styles.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::Cursor;
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
-use quick_xml::escape::unescape;
-use quick_xml::events::Event;
 use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{CellRange, Locale, Position, Style, Typed};
-use shared::limits::SHEET_ROWS_MAX;
+use rustidocs_sheet::{Locale, Position, Style, Typed};
 
-use super::arrays::Arrays;
 use super::losses::{Losses, Lost};
-use super::package::{Package, attribute, damaged, number};
+use super::package::{Package, damaged};
 use super::{FileError, date_time};
+
+mod layout;
+mod look;
 
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     // Checks the size.
     let mut package = Package::open(file)?;
     let (mut book, mut losses) = (ImportedWorkbook::default(), Losses::default());
-    losses.add(Lost::Looks, 1);
     losses.add(Lost::Pictures, package.count("Pictures/"));
     losses.add(
         Lost::Charts,
         package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
     );
     count_lost(&mut package, &mut losses)?;
-    let arrays = arrays(&mut package)?;
+    let mut layouts = layout::read(&mut package, locale, &mut book.styles, &mut losses)?;
     let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(refused)?;
     for sheet in workbook.sheets_metadata().to_vec() {
-        losses.add(Lost::HiddenSheets, usize::from(sheet.visible != SheetVisible::Visible));
         let values = workbook.worksheet_range(&sheet.name).map_err(refused)?;
         let formulas = workbook.worksheet_formula(&sheet.name).map_err(refused)?;
         let mut cells: BTreeMap<Position, ImportedCell> = BTreeMap::new();
-        let mut styles = Vec::new();
+        let (mut layout, arrays) = layouts.remove(&sheet.name).unwrap_or_default();
+        layout.properties.hidden = sheet.visible != SheetVisible::Visible;
+        let own: HashMap<Position, usize> = layout.styles.iter().copied().collect();
         let place = |start: Option<(u32, u32)>, row: usize, col: usize| {
             let (first_row, first_col) = start.unwrap_or_default();
             Position { row: first_row as usize + row, col: first_col as usize + col }
@@ -45,12 +45,14 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
                 Data::Error(error) => (Typed::Text(error.to_string()), Some(format!("={error}"))),
                 value => (content(value), None),
             };
-            if let Typed::Number(_, Some(format)) = &value {
-                // The file has its own format for the date, but its value is enough.
+            let style = own.get(&at).and_then(|style| book.styles.get(*style));
+            if let (Typed::Number(_, Some(format)), None) =
+                (&value, style.and_then(|style| style.number_format.as_ref()))
+            {
                 let format = format.replace("yyyy-mm-dd", &locale.date_format());
-                let style = Style { number_format: Some(format), ..Style::default() };
+                let style = Style { number_format: Some(format), ..style.cloned().unwrap_or_default() };
                 let known = book.styles.iter().position(|known| *known == style);
-                styles.push((at, known.unwrap_or(book.styles.len())));
+                layout.styles.push((at, known.unwrap_or(book.styles.len())));
                 book.styles.extend(known.is_none().then_some(style));
             }
             cells.insert(at, ImportedCell { at, value, formula });
@@ -62,15 +64,8 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             losses.add(Lost::Formulas, usize::from(cell.formula.is_none()));
         }
         let mut cells = cells.into_values().collect();
-        let arrays = arrays.get(&sheet.name).map(|arrays| arrays.spill(&mut cells, &mut losses));
-        let arrays = arrays.unwrap_or_default();
-        book.sheets.push(ImportedSheet {
-            name: sheet.name,
-            cells,
-            styles,
-            arrays,
-            ..ImportedSheet::default()
-        });
+        let arrays = arrays.spill(&mut cells, &mut losses);
+        book.sheets.push(ImportedSheet { name: sheet.name, cells, arrays, ..layout });
     }
     let names = workbook.defined_names().iter();
     let named = names.filter_map(|(name, range)| Some((name.clone(), format!("={}", reference(range)?))));
@@ -79,61 +74,16 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Returns the array formulas by the names of their sheets.
-fn arrays(package: &mut Package<'_>) -> Result<BTreeMap<String, Arrays>, FileError> {
-    let mut found: BTreeMap<String, Arrays> = BTreeMap::new();
-    let (mut sheet, mut at, mut next_row) = (String::new(), Position::default(), 0);
-    package.elements("content.xml", |element| {
-        let count = |name: &str| number::<usize>(element, name).map(|count| count.clamp(1, SHEET_ROWS_MAX));
-        match element.local_name().as_ref() {
-            "table" => {
-                let name = attribute(element, "name").unwrap_or_default();
-                (sheet, next_row) = (unescape(&name).map_err(damaged)?.into_owned(), 0);
-            }
-            "table-row" => {
-                at = Position { row: next_row, col: 0 };
-                next_row += count("number-rows-repeated").unwrap_or(1);
-            }
-            "table-cell" | "covered-table-cell" => {
-                if let Some(rows) = count("number-matrix-rows-spanned") {
-                    let cols = count("number-matrix-columns-spanned").unwrap_or(1);
-                    let last = Position { row: at.row + rows - 1, col: at.col + cols - 1 };
-                    found.entry(sheet.clone()).or_default().add(CellRange::between(at, last), true)?;
-                }
-                at.col += count("number-columns-repeated").unwrap_or(1);
-            }
-            _ => {}
-        }
-        Ok(())
-    })?;
-    Ok(found)
-}
-
 /// Counts the parts around the values that are not kept.
 fn count_lost(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
     package.elements("content.xml", |element| {
         match element.local_name().as_ref() {
-            "annotation" => losses.add(Lost::Notes, 1),
             "conditional-format" => losses.add(Lost::ConditionalFormats, 1),
             "content-validation" => losses.add(Lost::InputRules, 1),
             "table-row-group" | "table-column-group" => losses.add(Lost::Groups, 1),
             "filter" => losses.add(Lost::Filters, 1),
-            "a" => losses.add(Lost::Links, 1),
+            "custom-shape" | "text-box" | "control" | "line" => losses.add(Lost::Shapes, 1),
             "data-pilot-table" => losses.add(Lost::PivotTables, 1),
-            _ => {}
-        }
-        Ok(())
-    })?;
-    // The value 2 of these settings means frozen lines.
-    let mut is_split = false;
-    package.events("settings.xml", |event| {
-        match event {
-            Event::Start(element) => {
-                let name = attribute(&element, "name");
-                is_split = matches!(name.as_deref(), Some("HorizontalSplitMode" | "VerticalSplitMode"));
-            }
-            Event::Text(text) if is_split && *text == *"2" => losses.add(Lost::FrozenPanes, 1),
-            Event::End(_) => is_split = false,
             _ => {}
         }
         Ok(())

@@ -10,9 +10,11 @@ use std::collections::BTreeMap;
 use html5gum::{HtmlString, StartTag, Token, Tokenizer};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX};
 
-use super::Position;
 use super::entry::{InputContext, Typed};
 use super::format::{NumberFormat, show};
+use super::{Position, Style};
+
+mod look;
 
 /// The table has more cells than a sheet may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +24,8 @@ pub(super) struct TooLarge;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Table {
     pub(super) cells: Vec<(Position, Typed)>,
+    /// The cells with a look of their own.
+    pub(super) styles: Vec<(Position, Style)>,
     pub(super) rows: usize,
     pub(super) cols: usize,
     /// True if the program gave exact values. Otherwise the cells are read as if they were typed.
@@ -34,6 +38,7 @@ struct HtmlCell {
     at: Position,
     text: String,
     exact: Option<Exact>,
+    style: Style,
 }
 
 /// Exact content of a cell, as given by the program.
@@ -84,6 +89,7 @@ impl Table {
         for (cell, typed) in cells.iter().zip(typed) {
             (table.rows, table.cols) = (table.rows.max(cell.at.row + 1), table.cols.max(cell.at.col + 1));
             table.cells.push((cell.at, cell.value(typed, says_values, context)));
+            table.styles.extend((cell.style != Style::default()).then(|| (cell.at, cell.style.clone())));
         }
         Ok(Some(table))
     }
@@ -156,6 +162,7 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
     // For each column, the last row that a cell from above covers.
     let mut taken: BTreeMap<usize, usize> = BTreeMap::new();
     let (mut row, mut col, mut in_row, mut open) = (0, 0, false, false);
+    let classes = look::Classes::of(html);
     for Ok(token) in Tokenizer::new(html) {
         match token {
             Token::StartTag(tag) => match &tag.name[..] {
@@ -178,7 +185,9 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
                         at: Position { row, col },
                         text: String::new(),
                         exact: exact(&tag),
+                        style: Style::default(),
                     });
+                    take_look(&mut cells, &classes, &tag);
                     for _ in 0..cols.clamp(1, SHEET_COLS_MAX) {
                         taken.insert(col, row.saturating_add(rows.max(1) - 1));
                         col += 1;
@@ -186,6 +195,7 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
                     open = true;
                 }
                 b"br" | b"p" | b"div" if open => push_line_end(&mut cells),
+                _ if open => take_look(&mut cells, &classes, &tag),
                 _ => {}
             },
             Token::EndTag(tag) => match &tag.name[..] {
@@ -205,6 +215,13 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
         cell.text.truncate(cell.text.trim_end().len());
     }
     Ok(cells)
+}
+
+/// A cell has one look: that of its first letter.
+fn take_look(cells: &mut [HtmlCell], classes: &look::Classes, tag: &StartTag<()>) {
+    if let Some(cell) = cells.last_mut().filter(|cell| cell.text.is_empty()) {
+        classes.apply(tag, &mut cell.style);
+    }
 }
 
 /// Adds text as a browser shows it: a run of white space becomes one space.

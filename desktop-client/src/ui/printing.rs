@@ -1,0 +1,34 @@
+//! Runs print jobs.
+
+use std::path::PathBuf;
+
+use gtk::glib;
+use gtk::prelude::*;
+use relm4::gtk;
+
+use crate::i18n::tr;
+
+/// Asks how to print, and prints. With a path, it writes a PDF there instead.
+pub(crate) async fn run(
+    window: &gtk::Window,
+    operation: gtk::PrintOperation,
+    pdf: Option<PathBuf>,
+) -> Result<(), String> {
+    let action = match &pdf {
+        Some(path) => {
+            // GTK would only warn about a path that cannot be written.
+            shared::rt::fs::write(path, b"").map_err(|error| error.to_string())?;
+            operation.set_export_filename(path);
+            gtk::PrintOperationAction::Export
+        }
+        None => gtk::PrintOperationAction::PrintDialog,
+    };
+    let ((to_us, outcome), window) = (relm4::channel(), window.clone());
+    // GTK runs a main loop of its own meanwhile. Inside a future, that loop could poll no other.
+    glib::idle_add_local_once(move || drop(to_us.send(operation.run(action, Some(&window)))));
+    match outcome.recv().await {
+        Some(Err(error)) => Err(error.to_string()),
+        Some(Ok(gtk::PrintOperationResult::Error)) | None => Err(tr("Something went wrong.").to_owned()),
+        Some(Ok(_)) => Ok(()),
+    }
+}

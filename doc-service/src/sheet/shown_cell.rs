@@ -1,0 +1,162 @@
+//! A cell as a browser gets it.
+
+use rustidocs_calc::view::rendered::Bar;
+use rustidocs_calc::{RenderedCell, Values};
+use rustidocs_sheet::style::{Align, Borders, VerticalAlign};
+use rustidocs_sheet::{CellKey, Position, Sheet, Workbook};
+use serde::Serialize;
+use ts_rs::TS;
+
+/// A visible cell. Without `text` it shows nothing.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
+#[ts(optional_fields)]
+pub struct ShownCell {
+    /// Its row and column.
+    pub at: [usize; 2],
+    /// The text that it shows.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[ts(as = "Option<_>")]
+    pub text: String,
+    /// The text that must be typed to get its content, if that is not `text`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub typed: Option<String>,
+    /// True if `typed` is left out because of its length. Then only `select` tells the content.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub long: bool,
+    /// `center` or `right`.
+    #[serde(default, skip_serializing_if = "is_left")]
+    #[ts(as = "Option<_>")]
+    pub align: Align,
+    /// True if the text is a number, which must not be cut.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub number: bool,
+    /// True if the text is an error.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub error: bool,
+    /// Bold letters.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub bold: bool,
+    /// Italic letters.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub italic: bool,
+    /// Underlined letters.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub underline: bool,
+    /// Letters that are struck through.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub strike: bool,
+    /// Colour of the letters, `#rrggbb`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub color: Option<String>,
+    /// Colour of the cell, `#rrggbb`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fill: Option<String>,
+    /// `top` or `middle`.
+    #[serde(default, skip_serializing_if = "is_bottom")]
+    #[ts(as = "Option<_>")]
+    pub vertical: VerticalAlign,
+    /// True if a long text is shown in several lines.
+    #[serde(default, skip_serializing_if = "is_false")]
+    #[ts(as = "Option<_>")]
+    pub wrap: bool,
+    /// Lines at the sides, in the form in which styles have them.
+    #[serde(default, skip_serializing_if = "has_none")]
+    #[ts(as = "Option<_>")]
+    pub borders: Borders,
+    /// Size of the letters as a multiple of the usual one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scale: Option<f64>,
+    /// Fonts in the order in which they are tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub font: Option<String>,
+    /// Distance of the text from its side, pixels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub indent: Option<f64>,
+    /// Target of its link.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub link: Option<String>,
+    /// The bar behind its text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bar: Option<Bar>,
+}
+
+impl ShownCell {
+    /// Returns what a cell shows and holds, up to this number of characters for both.
+    pub fn of(
+        workbook: &Workbook,
+        sheet: &Sheet,
+        values: &Values,
+        at: Position,
+        chars_max: usize,
+    ) -> Option<ShownCell> {
+        let key: CellKey = sheet.key_at(at.row, at.col)?;
+        // A formula that is not computed yet shows nothing.
+        let rendered =
+            values.render(sheet, key).or_else(|| sheet.cell(key).map(|_| RenderedCell::default()))?;
+        let mut cell = ShownCell::from_rendered(rendered, at, chars_max);
+        let typed = workbook.typed(sheet, key);
+        if typed != cell.text {
+            cell.long = typed.chars().chain(cell.text.chars()).nth(chars_max).is_some();
+            cell.typed = (!cell.long).then_some(typed);
+        }
+        Some(cell)
+    }
+
+    /// Returns a cell with this appearance.
+    pub fn from_rendered(rendered: RenderedCell, at: Position, chars_max: usize) -> ShownCell {
+        let RenderedCell { text, align, number, error, bold, italic, underline, strike, color, fill, .. } =
+            rendered;
+        let RenderedCell { vertical, wrap, borders, scale, font, indent, link, bar, .. } = rendered;
+        let end = text.char_indices().nth(chars_max).map_or(text.len(), |(end, _)| end);
+        let mut text = text;
+        text.truncate(end);
+        let number = number.is_some();
+        let at = [at.row, at.col];
+        ShownCell {
+            at,
+            text,
+            typed: None,
+            long: false,
+            align,
+            number,
+            error,
+            bold,
+            italic,
+            underline,
+            strike,
+            color,
+            fill,
+            vertical,
+            wrap,
+            borders,
+            scale,
+            font,
+            indent: (indent > 0.0).then_some(indent),
+            link,
+            bar,
+        }
+    }
+}
+
+fn is_false(value: &bool) -> bool {
+    !value
+}
+
+fn is_left(align: &Align) -> bool {
+    *align == Align::Left
+}
+
+fn is_bottom(vertical: &VerticalAlign) -> bool {
+    *vertical == VerticalAlign::Bottom
+}
+
+fn has_none(borders: &Borders) -> bool {
+    *borders == Borders::default()
+}

@@ -1,0 +1,170 @@
+//! Computes one formula at a time, while others are frozen: they are constants with their last values.
+//!
+//! The engine can only compute a whole workbook. But it skips sheets that seem to have no formulas, and still
+//! computes a formula there when another one reads it. So all sheets are made to seem so, and one formula in
+//! a sheet of its own reads the wanted cell.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ironcalc_base::Model;
+use ironcalc_base::expressions::parser::Node;
+use ironcalc_base::types::{Cell, FormulaValue};
+
+use super::dependency_graph::Address;
+use super::partial_recalculation::{cell, constant, is_circular};
+
+/// Most times that formulas in a circle are computed.
+const ITERATIONS_MAX: usize = 200;
+
+/// Part of a number by which it may change in an iteration, when it counts as found.
+const TOLERANCE: f64 = 1e-12;
+
+/// The real cells of a model, while it has constants instead. The last sheet but one of the model must have
+/// exactly one formula, which is in no cell.
+pub(super) struct Stepwise {
+    real: BTreeMap<Address, Cell>,
+    /// The texts of the formulas of each sheet.
+    hidden: Vec<Vec<String>>,
+}
+
+impl Stepwise {
+    /// Begins with no frozen formula.
+    pub(super) fn enter(model: &mut Model<'_>) -> Stepwise {
+        let probe = probe(model);
+        let sheets = model.workbook.worksheets[..probe].iter_mut();
+        Stepwise {
+            real: BTreeMap::new(),
+            hidden: sheets.map(|sheet| std::mem::take(&mut sheet.shared_formulas)).collect(),
+        }
+    }
+
+    /// Begins with all formulas frozen.
+    pub(super) fn frozen(model: &mut Model<'_>) -> Stepwise {
+        let formulas: Vec<Address> = formulas(model).collect();
+        let mut steps = Stepwise::enter(model);
+        formulas.into_iter().for_each(|at| steps.freeze(model, at));
+        steps
+    }
+
+    /// Computes a formula, and freezes it. Returns true if its result is another one than before.
+    pub(super) fn compute(&mut self, model: &mut Model<'_>, at @ (sheet, row, column): Address) -> bool {
+        let cells: Vec<Address> =
+            self.real.get(&at).map(|formula| filled(formula, at).collect()).unwrap_or_default();
+        let before: Vec<Cell> = cells.iter().filter_map(|at| self.real.remove(at)).collect();
+        cells.iter().for_each(|at| put(model, *at, None));
+        if let Some(mut formula) = before.first().cloned() {
+            if let Cell::ArrayFormula { r, .. } = &mut formula {
+                *r = (1, 1);
+            }
+            put(model, at, Some(formula));
+        }
+        let probe = probe(model);
+        if let Some((reference, _)) = model.parsed_formulas[probe].first_mut() {
+            let (absolute_row, absolute_column) = (true, true);
+            let read = Node::ReferenceKind {
+                sheet_name: None,
+                sheet_index: sheet,
+                absolute_row,
+                absolute_column,
+                row,
+                column,
+            };
+            *reference = Arc::new(read);
+        }
+        put(
+            model,
+            (probe as u32, 1, 1),
+            Some(Cell::CellFormula { f: 0, s: 0, v: FormulaValue::Unevaluated }),
+        );
+        model.evaluate();
+        put(model, (probe as u32, 1, 1), None);
+        self.freeze(model, at);
+        let after = self.real.get(&at).into_iter().flat_map(|formula| filled(formula, at));
+        !after.filter_map(|at| self.real.get(&at)).eq(&before)
+    }
+
+    /// Gives the model its formulas back, with their latest values. The caller removes the texts that were
+    /// added to the model.
+    pub(super) fn leave(self, model: &mut Model<'_>) {
+        self.real.into_iter().for_each(|(at, cell)| put(model, at, Some(cell)));
+        for (sheet, formulas) in model.workbook.worksheets.iter_mut().zip(self.hidden) {
+            sheet.shared_formulas = formulas;
+        }
+    }
+
+    fn freeze(&mut self, model: &mut Model<'_>, at: Address) {
+        let Some(formula) = cell(model, at).map(|formula| formula.into_owned()) else { return };
+        for at in filled(&formula, at) {
+            let Some(real) = cell(model, at).map(|real| real.into_owned()) else { continue };
+            let frozen = constant(real.clone(), 0, &mut model.workbook.shared_strings);
+            put(model, at, Some(frozen));
+            self.real.insert(at, real);
+        }
+    }
+}
+
+/// Finds values for formulas that refer to each other in a circle: it starts with 0, and computes them until
+/// they stay the same. `evaluate` then computes the others. If they do not settle, they keep their errors.
+pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl FnOnce(&mut Model<'_>)) {
+    let with_cell = |at| Some((at, cell(model, at)?.into_owned()));
+    let circle: Vec<(Address, Cell)> =
+        formulas(model).filter_map(with_cell).filter(|(_, cell)| is_circular(cell)).collect();
+    if circle.is_empty() {
+        return;
+    }
+    let texts = model.workbook.shared_strings.len();
+    let mut steps = Stepwise::frozen(model);
+    circle.iter().for_each(|(at, _)| put(model, *at, Some(Cell::NumberCell { v: 0.0, s: 0 })));
+    let is_found = (0..ITERATIONS_MAX).any(|_| {
+        let moved = circle.iter().filter(|(at, _)| {
+            let before = cell(model, *at).map(|cell| cell.into_owned());
+            let is_changed = steps.compute(model, *at);
+            match (before, cell(model, *at).as_deref()) {
+                (Some(Cell::NumberCell { v: old, .. }), Some(Cell::NumberCell { v: new, .. })) => {
+                    (new - old).abs() > TOLERANCE * new.abs().max(1.0)
+                }
+                // 0 divided by 0 at the start stays an error, as in other programs.
+                _ => is_changed,
+            }
+        });
+        moved.count() == 0
+    });
+    let found: Vec<(Address, Cell)> =
+        circle.iter().filter_map(|(at, _)| steps.real.remove_entry(at)).collect();
+    steps.leave(model);
+    if is_found {
+        evaluate(model);
+    }
+    (if is_found { found } else { circle }).into_iter().for_each(|(at, cell)| put(model, at, Some(cell)));
+    model.workbook.shared_strings.truncate(texts);
+}
+
+/// Returns the cells of a model that have formulas, in the order of sheets and rows.
+pub(super) fn formulas<'m>(model: &'m Model<'_>) -> impl Iterator<Item = Address> + 'm {
+    let sheets =
+        model.workbook.worksheets.iter().zip(0..).filter(|(sheet, _)| !sheet.shared_formulas.is_empty());
+    sheets.flat_map(|(sheet, place)| {
+        let formulas = sheet.sheet_data.cells().filter(|(.., cell)| cell.get_formula().is_some());
+        formulas.map(move |(row, col, _)| (place, row, col))
+    })
+}
+
+/// Returns the cells that the result of a formula fills. Its own one comes first.
+fn filled(formula: &Cell, (sheet, row, col): Address) -> impl Iterator<Item = Address> + use<> {
+    let (width, height) = if let Cell::ArrayFormula { r, .. } = formula { *r } else { (1, 1) };
+    (row..row + height.max(1))
+        .flat_map(move |row| (col..col + width.max(1)).map(move |col| (sheet, row, col)))
+}
+
+fn probe(model: &Model<'_>) -> usize {
+    model.workbook.worksheets.len().saturating_sub(2)
+}
+
+fn put(model: &mut Model<'_>, (sheet, row, col): Address, cell: Option<Cell>) {
+    let Some(sheet) = model.workbook.worksheets.get_mut(sheet as usize) else { return };
+    match cell {
+        Some(cell) => sheet.sheet_data.set_cell(row, col, cell),
+        None => sheet.sheet_data.remove_cell(row, col),
+    };
+}

@@ -1,0 +1,161 @@
+//! Workbooks keep their looks in files, on the clipboard and on paper.
+
+use rustidocs_calc::view::rendered::RenderedCell;
+use rustidocs_sheet::chart::Picture;
+use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::properties::PageSetup;
+use rustidocs_sheet::rules::{Rule, Test};
+use rustidocs_sheet::{
+    Action, ChartAction, ChartChange, ChartKind, InputContext, SheetChange, SheetDocument, Stacking, Style,
+    StyleChange,
+};
+
+use super::tests::{at, document, range, through_xlsx};
+use super::values;
+use super::workbook_tests::zipped;
+
+/// Returns a document with the headings Item, Note, Plan and Total, and three rows.
+fn budget() -> SheetDocument {
+    let mut document = SheetDocument::new(7).unwrap();
+    let cells = "Item\tNote\tPlan\tTotal\nRent\tx\t5\t0\nFood\ty\t5\t5\nBus\tz\t5\t10";
+    document.paste_text(FIRST_SHEET, range("A1", "A1"), cells).unwrap();
+    document
+}
+
+fn rendered(document: &SheetDocument, name: &str) -> RenderedCell {
+    let (sheet, at) = (&document.workbook().sheets()[0], at(name));
+    values(document.workbook()).unwrap().render(sheet, sheet.key_at(at.row, at.col).unwrap()).unwrap()
+}
+
+#[test]
+fn fonts_links_indents_and_the_settings_of_sheets_come_back_from_xlsx() {
+    let mut ours = budget();
+    for (name, change) in [
+        ("A1", StyleChange::Size(Some(36))),
+        ("A1", StyleChange::Font(Some("Georgia".into()))),
+        ("A2", StyleChange::Indent(true)),
+        ("A3", StyleChange::Link(Some("https://example.org/?a=1&b=2".into()))),
+        ("A4", StyleChange::Link(Some("#Sheet1!D4".into()))),
+    ] {
+        ours.format(FIRST_SHEET, range(name, name), &change).unwrap();
+    }
+    let page =
+        PageSetup { landscape: true, paper: 8, fit: Some([1, 0]), scale: None, margins: Some([0.5; 4]) };
+    for change in
+        [SheetChange::TabColor(Some("#ff0000".into())), SheetChange::HidesGrid(true), SheetChange::Page(page)]
+    {
+        ours.change_sheet(FIRST_SHEET, &change).unwrap();
+    }
+    let (other, _) = ours.add_sheet(None).unwrap();
+    ours.change_sheet(&other, &SheetChange::Hidden(true)).unwrap();
+    assert!(ours.change_sheet(FIRST_SHEET, &SheetChange::Hidden(true)).is_err(), "one sheet must stay");
+    let seen = |document: &SheetDocument| {
+        let settings = document.workbook().sheets().iter().map(|sheet| sheet.properties().clone());
+        (["A1", "A2", "A3", "A4"].map(|name| rendered(document, name)), settings.collect::<Vec<_>>())
+    };
+    let (cells, settings) = seen(&through_xlsx(&ours));
+    assert_eq!((cells[0].scale, cells[3].link.as_deref()), (Some(18.0 / 11.0), Some("#Sheet1!D4")));
+    assert_eq!((cells, settings), seen(&ours));
+}
+
+#[test]
+fn formulas_scales_and_bars_colour_cells_also_after_xlsx() {
+    let mut ours = budget();
+    for (test, cells) in
+        [(Test::Formula, ["A2", "B4"]), (Test::Scale, ["D2", "D4"]), (Test::Bar, ["D2", "D4"])]
+    {
+        let style = Style { fill: Some("#0000ff".into()), ..Style::default() };
+        let rule = Rule::typed(test, &["=$D2>$C2"], style, &InputContext::default()).unwrap();
+        ours.add_rule(FIRST_SHEET, range(cells[0], cells[1]), &rule).unwrap();
+    }
+    let theirs = through_xlsx(&ours);
+    let fills = ["B3", "B4", "D2", "D3", "D4"].map(|name| rendered(&theirs, name).fill.unwrap_or_default());
+    assert_eq!(fills, ["", "#0000ff", "#ffffff", "#8080ff", "#0000ff"]);
+    let [half, whole] = ["D3", "D4"].map(|name| rendered(&theirs, name).bar.unwrap().to);
+    assert_eq!(2.0 * half, whole);
+}
+
+#[test]
+fn charts_of_ranges_that_lie_apart_pictures_and_text_boxes_come_back_from_xlsx() {
+    // A picture of one pixel, with only the parts that tell its kind and size.
+    let picture = Picture::of(b"GIF89a\x01\0\x01\0\0\0\0;");
+    for change in [
+        ChartChange { stacking: Some(Stacking::Percent), ..ChartChange::default() },
+        ChartChange { kind: Some(ChartKind::Picture), picture, ..ChartChange::default() },
+        ChartChange {
+            kind: Some(ChartKind::Text),
+            title: Some("Two\nlines".into()),
+            ..ChartChange::default()
+        },
+    ] {
+        let mut ours = budget();
+        let ranges = vec![range("A1", "A4"), range("D1", "D4")];
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::InsertApart(ranges))).unwrap();
+        let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+        let drawn = |document: &SheetDocument| {
+            let (workbook, sheet) = (document.workbook(), &document.workbook().sheets()[0]);
+            values(workbook)
+                .unwrap()
+                .plot(workbook, sheet, sheet.charts().next().unwrap().1)
+                .unwrap()
+                .svg(false)
+                .unwrap()
+        };
+        let svg = drawn(&through_xlsx(&ours));
+        assert!(
+            !svg.contains("Plan") && ["Food", "image/gif", "lines"].iter().any(|part| svg.contains(part))
+        );
+        assert_eq!(svg, drawn(&ours));
+    }
+}
+
+#[test]
+fn each_printed_page_has_the_titles_and_the_first_has_the_chart() {
+    let mut ours = budget();
+    ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(range("C1", "D4")))).unwrap();
+    ours.type_into(FIRST_SHEET, at("A70"), "The end").unwrap();
+    ours.name_cells(FIRST_SHEET, range("A1", "D1"), "Print_Titles").unwrap();
+    let workbook = ours.workbook();
+    let pages = values(workbook).unwrap().pages(workbook, &workbook.sheets()[0]).unwrap();
+    let has = |part| pages.iter().map(|page| page.svg().contains(part)).collect::<Vec<_>>();
+    assert_eq!(["Note", "Rent", "The end"].map(has), [[true, true], [true, false], [false, true]]);
+    assert_eq!(pages.iter().map(|page| page.svg().matches("viewBox").count()).collect::<Vec<_>>(), [2, 1]);
+}
+
+#[test]
+fn pasted_cells_keep_bold_colours_and_their_second_line() {
+    let mut ours = budget();
+    let html = "<style>.xl65 {font-weight:700; background:#FFFF00}</style><table><tr>\
+                <td class=xl65>one<br>two</td><td><font color='#ff0000'><i>3</i></font></td></tr></table>";
+    ours.paste_html(FIRST_SHEET, range("F1", "F1"), html).unwrap();
+    let [first, second] = ["F1", "G1"].map(|name| rendered(&ours, name));
+    assert_eq!((&*first.text, first.bold, first.fill.as_deref()), ("one\ntwo", true, Some("#ffff00")));
+    assert_eq!((second.italic, second.bold, second.color.as_deref()), (true, false, Some("#ff0000")));
+}
+
+#[test]
+fn an_ods_file_is_read_with_its_looks() {
+    let content = "<office:document-content><office:automatic-styles>\
+        <number:percentage-style style:name='N'><number:number number:decimal-places='1'/>\
+        <number:text>%</number:text></number:percentage-style>\
+        <style:style style:name='base'><style:text-properties fo:font-weight='bold'/></style:style>\
+        <style:style style:name='own' style:parent-style-name='base' style:data-style-name='N'>\
+        <style:table-cell-properties fo:background-color='#FFEE00'/></style:style>\
+        </office:automatic-styles><office:body><office:spreadsheet><table:table table:name='S'>\
+        <table:table-row table:number-rows-repeated='2'><table:table-cell/></table:table-row><table:table-row>\
+        <table:table-cell table:style-name='own' table:number-columns-spanned='2' office:value-type='percentage' \
+        office:value='0.25'><text:p>25%</text:p></table:table-cell><table:covered-table-cell/>\
+        </table:table-row></table:table></office:spreadsheet></office:body></office:document-content>";
+    let parts = [
+        ("mimetype", "application/vnd.oasis.opendocument.spreadsheet"),
+        ("META-INF/manifest.xml", "<manifest:manifest/>"),
+        ("content.xml", content),
+    ];
+    let (theirs, losses) =
+        document(&zipped(parts.map(|(path, text)| (path.to_owned(), text.to_owned())).into()));
+    let cell = rendered(&theirs, "A3");
+    assert_eq!((&*cell.text, cell.bold, cell.fill.as_deref()), ("25.0%", true, Some("#ffee00")));
+    assert_eq!(theirs.workbook().sheets()[0].merges().collect::<Vec<_>>(), [range("A3", "B3")]);
+    assert!(losses.is_empty(), "{losses:?}");
+}

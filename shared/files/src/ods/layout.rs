@@ -1,0 +1,228 @@
+//! Everything around the values of the sheets: styles, sizes, merged cells, notes, links and frozen lines.
+
+use std::collections::{BTreeMap, HashMap};
+
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::imported_workbook::{ImportedDimension, ImportedNote, ImportedSheet};
+use rustidocs_sheet::style::is_link;
+use rustidocs_sheet::{Axis, CellRange, Locale, Position, Style};
+use shared::limits::{FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, NOTE_BYTES_MAX, SHEET_CELLS_MAX};
+
+use super::look::{Styles, points};
+use crate::FileError;
+use crate::arrays::Arrays;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, number};
+use crate::xlsx::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS};
+
+/// Most equal rows or columns that count. A longer run fills the sheet up to its end.
+const REPEATED_MAX: usize = 200;
+
+/// A sheet without its cells, and its array formulas.
+type Layout = (ImportedSheet, Arrays);
+
+struct Reader<'r> {
+    named: Styles,
+    styles: &'r mut Vec<Style>,
+    /// The positions of the styles that cells have, by their names.
+    places: HashMap<String, usize>,
+    losses: &'r mut Losses,
+    layout: Layout,
+    /// The name of each column's style for cells.
+    columns: Vec<Option<String>>,
+    row: usize,
+}
+
+/// Reads the layouts by the names of their sheets, and adds their styles to `styles`.
+pub(super) fn read(
+    package: &mut Package<'_>,
+    locale: &Locale,
+    styles: &mut Vec<Style>,
+    losses: &mut Losses,
+) -> Result<BTreeMap<String, Layout>, FileError> {
+    let named = Styles::read(package, locale)?;
+    let mut reader = Reader {
+        named,
+        styles,
+        places: HashMap::new(),
+        losses,
+        layout: Layout::default(),
+        columns: Vec::new(),
+        row: 0,
+    };
+    let (mut found, mut failure) = (BTreeMap::new(), Ok(()));
+    // A whole table as one tree would take too much memory.
+    package.trees_within("content.xml", "table", &["table-column", "table-row"], |element| match element
+        .name()
+    {
+        "table" => {
+            found.insert(reader.layout.0.name.clone(), std::mem::take(&mut reader.layout));
+            reader.begin(&element);
+        }
+        "table-column" => reader.take_columns(&element),
+        _ => failure = std::mem::replace(&mut failure, Ok(())).and_then(|()| reader.take_rows(&element)),
+    })?;
+    failure?;
+    found.insert(reader.layout.0.name.clone(), reader.layout);
+    package.trees("settings.xml", &["config-item-map-named"], |all| {
+        for entry in &all.children {
+            let Some((sheet, _)) = entry.attribute("name").and_then(|name| found.get_mut(&name)) else {
+                continue;
+            };
+            let item = |name: &str| {
+                entry
+                    .children
+                    .iter()
+                    .find(|it| it.attribute("name").is_some_and(|own| own == name))
+                    .map(|it| it.text.trim())
+            };
+            // The mode 2 means frozen lines.
+            let frozen = |side: &str| {
+                item(&format!("{side}SplitPosition"))
+                    .filter(|_| item(&format!("{side}SplitMode")) == Some("2"))?
+                    .parse::<usize>()
+                    .ok()
+            };
+            let [row, col] = ["Vertical", "Horizontal"].map(|side| frozen(side).unwrap_or(0));
+            losses.add(Lost::FrozenPanes, usize::from(row.max(col) > FROZEN_LINES_MAX));
+            sheet.frozen =
+                if row.max(col) > FROZEN_LINES_MAX { Position::default() } else { Position { row, col } };
+            sheet.properties.hides_grid = item("ShowGrid") == Some("false");
+        }
+    })?;
+    Ok(found)
+}
+
+impl Reader<'_> {
+    fn begin(&mut self, table: &Element) {
+        (self.layout.0.name, self.columns, self.row) =
+            (table.attribute("name").unwrap_or_default(), Vec::new(), 0);
+        self.layout.0.properties.tab_color = self.named.property(table, "tab-color");
+    }
+
+    fn take_columns(&mut self, column: &Element) {
+        let (at, count) = (
+            self.columns.len(),
+            repeated(column, "number-columns-repeated").min(Axis::Col.count() - self.columns.len()),
+        );
+        self.columns.resize(at + count, column.attribute("default-cell-style-name"));
+        let width = self.named.property(column, "column-width").and_then(|width| points(&width));
+        let size = width.map(|points| (points * 96.0 / 72.0 / THEIR_DIGIT_PIXELS * DIGIT_PIXELS).round());
+        self.add_lines(
+            column,
+            DimensionRange { axis: Axis::Col, at, count },
+            size.filter(|size| (size / Axis::Col.usual_size() - 1.0).abs() > 0.08),
+        );
+    }
+
+    fn take_rows(&mut self, row: &Element) -> Result<(), FileError> {
+        let (first, count) =
+            (self.row, repeated(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)));
+        self.row += count;
+        let is_found = self.named.property(row, "use-optimal-row-height").is_some_and(|it| it == "true");
+        let height = self
+            .named
+            .property(row, "row-height")
+            .and_then(|height| points(&height))
+            .filter(|points| !is_found || *points > 17.0);
+        self.add_lines(
+            row,
+            DimensionRange { axis: Axis::Row, at: first, count },
+            height.map(|points| (points * POINT_PIXELS).round()),
+        );
+        let mut col = 0;
+        for cell in row.children.iter().filter(|_| count > 0) {
+            let (at, cols) = (
+                Position { row: first, col },
+                repeated(cell, "number-columns-repeated").min(Axis::Col.count() - col),
+            );
+            col += cols;
+            if cols == 0 {
+                break;
+            }
+            let is_filled = !cell.children.is_empty();
+            for row in
+                (first..first + count).filter(|_| is_filled || count <= REPEATED_MAX && cols <= REPEATED_MAX)
+            {
+                for col in at.col..at.col + cols {
+                    self.take_style(cell, Position { row, col })?;
+                }
+            }
+            self.take_cell(cell, at)?;
+        }
+        Ok(())
+    }
+
+    fn take_style(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
+        let name =
+            cell.attribute("style-name").or_else(|| self.columns.get(at.col)?.clone()).unwrap_or_default();
+        let mut place = *self.places.entry(name).or_insert_with_key(|name| {
+            self.styles.push(self.named.of_cell(name));
+            self.styles.len() - 1
+        });
+        if let Some(link) = cell.all("a").first().and_then(|link| link.attribute("href")) {
+            let link = if link.starts_with('#') { link.replacen('.', "!", 1) } else { link };
+            self.losses.add(Lost::Links, usize::from(!is_link(&link)));
+            self.styles
+                .push(Style { link: Some(link).filter(|link| is_link(link)), ..self.styles[place].clone() });
+            place = self.styles.len() - 1;
+        }
+        let style = &self.styles[place];
+        // An empty cell shows no letters.
+        if !cell.children.is_empty() && *style != Style::default()
+            || style.fill.is_some()
+            || style.borders != Default::default()
+        {
+            self.layout.0.styles.push((at, place));
+        }
+        if self.layout.0.styles.len() > SHEET_CELLS_MAX {
+            return Err(FileError::TooLarge("it has too many formatted cells".to_owned()));
+        }
+        Ok(())
+    }
+
+    fn take_cell(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
+        let (sheet, arrays) = &mut self.layout;
+        let span = |rows, cols| {
+            let last = |first: usize, name, axis: Axis| (first + repeated(cell, name)).min(axis.count()) - 1;
+            CellRange::between(
+                at,
+                Position { row: last(at.row, rows, Axis::Row), col: last(at.col, cols, Axis::Col) },
+            )
+        };
+        if cell.attribute("number-matrix-rows-spanned").is_some() {
+            arrays.add(span("number-matrix-rows-spanned", "number-matrix-columns-spanned"), true)?;
+        }
+        match span("number-rows-spanned", "number-columns-spanned") {
+            merged if merged.cells() > MERGED_CELLS_MAX || sheet.merges.len() >= FILE_MERGES_MAX => {
+                self.losses.add(Lost::Merges, usize::from(merged.cells() > 1))
+            }
+            merged => sheet.merges.extend((merged.cells() > 1).then_some(merged)),
+        }
+        if let Some(note) = cell.child("annotation") {
+            let lines: Vec<String> =
+                note.all("p").into_iter().map(|line| line.text.clone() + &line.texts("span")).collect();
+            let text = lines.join("\n");
+            self.losses.add(Lost::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
+            sheet.notes.push(ImportedNote {
+                at,
+                author: note.texts("creator"),
+                text: text[..text.floor_char_boundary(NOTE_BYTES_MAX)].to_owned(),
+            });
+        }
+        Ok(())
+    }
+
+    fn add_lines(&mut self, lines: &Element, range: DimensionRange, size: Option<f64>) {
+        let hidden = lines.attribute("visibility").is_some_and(|it| it != "visible");
+        let size = size.filter(|size| *size >= 1.0 && range.count <= REPEATED_MAX);
+        if range.count > 0 && (size.is_some() || hidden && range.at + range.count < range.axis.count()) {
+            self.layout.0.lines.push(ImportedDimension { range, size, hidden, style: None });
+        }
+    }
+}
+
+fn repeated(element: &Element, name: &str) -> usize {
+    number(&element.start, name).unwrap_or(1).clamp(1, Axis::Row.count())
+}

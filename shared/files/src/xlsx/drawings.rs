@@ -1,0 +1,217 @@
+//! What lies over the cells, in both directions: pictures, text boxes and the places of charts (ECMA-376
+//! part 1, 20.5).
+
+use rust_xlsxwriter::{
+    Image, Shape, ShapeFont, ShapeFormat, ShapeSolidFill, ShapeText, ShapeTextHorizontalAlignment,
+    ShapeTextVerticalAlignment, Worksheet,
+};
+use rustidocs_sheet::chart::Picture;
+use rustidocs_sheet::imported_workbook::{ImportedChart, ImportedSheet};
+use rustidocs_sheet::style::{Align, USUAL_SIZE, VerticalAlign};
+use rustidocs_sheet::{Axis, ChartKind, Position, Style};
+use shared::limits::{SHEET_CHARTS_MAX, SHEET_PICTURE_BYTES_MAX};
+
+use super::theme::Theme;
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, look};
+use crate::FileError;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, flag, number};
+
+/// English Metric Units in a pixel.
+const EMU: f64 = 9_525.0;
+
+/// Our pixels for one of a file. Our cells are larger, and a picture must cover the same ones.
+const ZOOM: f64 = 1.25;
+
+/// Reads what lies over a sheet.
+pub(super) fn read(
+    package: &mut Package<'_>,
+    part: &str,
+    theme: &Theme,
+    sheet: &ImportedSheet,
+    losses: &mut Losses,
+) -> Result<Vec<ImportedChart>, FileError> {
+    let mut found = Vec::new();
+    for drawing in package.relations(part)?.iter().filter(|relation| relation.kind == "drawing") {
+        let (relations, mut anchors) = (package.relations(&drawing.target)?, Vec::new());
+        package.trees(&drawing.target, &["oneCellAnchor", "twoCellAnchor", "absoluteAnchor"], |anchor| {
+            anchors.push(anchor)
+        })?;
+        let target = |element: &Element, name| {
+            let id = element.attribute(name)?;
+            relations.iter().find(|relation| relation.id == id).map(|relation| &relation.target)
+        };
+        for anchor in &anchors {
+            let place = place(anchor, sheet).filter(|_| found.len() < SHEET_CHARTS_MAX);
+            let zoomed = place.clone().map(|it| ImportedChart { size: zoom(it.size, ZOOM), ..it });
+            if let Some(chart) = anchor.all("chart").pop() {
+                // The caller counts the charts that are missing.
+                let (Some(part), Some(place)) = (target(chart, "id"), place) else { continue };
+                package.trees(part, &["chart"], |theirs| {
+                    found.extend(charts::read(&theirs, sheet, theme, &place, losses))
+                })?;
+            } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.all("blip").pop()) {
+                let file = target(blip, "embed")
+                    .map(|part| package.bytes(part, SHEET_PICTURE_BYTES_MAX))
+                    .transpose()?
+                    .flatten();
+                let picture = file.and_then(|file| Picture::of(&file)).zip(zoomed);
+                losses.add(Lost::Pictures, usize::from(picture.is_none()));
+                found.extend(picture.map(|(picture, it)| ImportedChart {
+                    kind: ChartKind::Picture,
+                    picture: Some(picture),
+                    ..it
+                }));
+            } else {
+                let text =
+                    anchor.child("sp").zip(zoomed).and_then(|(shape, place)| text_box(shape, theme, place));
+                losses.add(Lost::Pictures, anchor.all("pic").len());
+                losses.add(Lost::Shapes, usize::from(text.is_none() && anchor.all("pic").is_empty()));
+                found.extend(text);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Reads a shape with a text. It becomes a box, in the look of its first letters.
+fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<ImportedChart> {
+    let body =
+        shape.child("txBody").filter(|_| !shape.all("cNvPr").iter().any(|it| flag(&it.start, "hidden")))?;
+    let line = |line: &Element| {
+        line.children
+            .iter()
+            .map(|it| if it.name() == "br" { "\n".to_owned() } else { it.texts("t") })
+            .collect::<String>()
+    };
+    let title = body.all("p").into_iter().map(line).collect::<Vec<_>>().join("\n");
+    let (letters, outline) = (body.all("rPr").into_iter().next(), shape.child("spPr")?);
+    let color = |of: &Element| theme.of_drawing(of.child("solidFill")?);
+    let usual = |name| theme.of_drawing(shape.child("style")?.child(name)?);
+    let name =
+        letters.and_then(|it| it.child("latin")?.attribute("typeface")).filter(|name| !name.starts_with('+'));
+    let (font, size) = look::usual_font(
+        name,
+        letters.and_then(|it| number::<f64>(&it.start, "sz")).map(|size| size / 100.0),
+    );
+    let style = Style {
+        bold: letters.is_some_and(|it| flag(&it.start, "b")),
+        italic: letters.is_some_and(|it| flag(&it.start, "i")),
+        color: letters.and_then(color).or_else(|| usual("fontRef")).filter(|color| color != "#000000"),
+        fill: color(outline).or_else(|| usual("fillRef").filter(|_| outline.child("noFill").is_none())),
+        align: match body.all("pPr").first().and_then(|it| it.attribute("algn")).as_deref() {
+            Some("ctr") => Some(Align::Center),
+            Some("r") => Some(Align::Right),
+            _ => None,
+        },
+        vertical: match body.child("bodyPr").and_then(|it| it.attribute("anchor")).as_deref() {
+            Some("ctr") => Some(VerticalAlign::Middle),
+            Some("b") => Some(VerticalAlign::Bottom),
+            _ => None,
+        },
+        font,
+        size,
+        ..Style::default()
+    };
+    (!title.trim().is_empty()).then_some(ImportedChart { kind: ChartKind::Text, title, style, ..place })
+}
+
+/// Writes what lies over a sheet.
+pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Losses) {
+    for ours in &sheet.charts {
+        let (row, col) = (ours.at.row as u32, ours.at.col as u16);
+        let ([across, down], [width, height]) = (zoom(ours.offset, 1.0 / ZOOM), zoom(ours.size, 1.0 / ZOOM));
+        let (written, kind) = match ours.kind {
+            ChartKind::Picture => {
+                let image =
+                    ours.picture.as_ref().and_then(|picture| Image::new_from_buffer(&picture.file()).ok());
+                let image = image.map(|image| image.set_scale_to_size(width, height, false));
+                (
+                    image.is_some_and(|image| {
+                        out.insert_image_with_offset(row, col, &image, across, down).is_ok()
+                    }),
+                    Lost::Pictures,
+                )
+            }
+            ChartKind::Text => {
+                let shape = shape(ours).set_width(width).set_height(height);
+                (out.insert_shape_with_offset(row, col, &shape, across, down).is_ok(), Lost::Shapes)
+            }
+            _ => (
+                charts::write(sheet, ours).is_some_and(|chart| {
+                    out.insert_chart_with_offset(row, col, &chart, across, down).is_ok()
+                }),
+                Lost::Charts,
+            ),
+        };
+        losses.add(kind, usize::from(!written));
+    }
+}
+
+fn shape(ImportedChart { title, style, .. }: &ImportedChart) -> Shape {
+    let mut font = ShapeFont::new().set_size(style.scale() * f64::from(USUAL_SIZE) / 2.0);
+    font = if style.bold { font.set_bold() } else { font };
+    font = if style.italic { font.set_italic() } else { font };
+    font = style.family().into_iter().fold(font, ShapeFont::set_name);
+    font = style.color.as_deref().and_then(look::rgb).into_iter().fold(font, ShapeFont::set_color);
+    let format = match style.fill.as_deref().and_then(look::rgb) {
+        Some(color) => ShapeFormat::new().set_solid_fill(&ShapeSolidFill::new().set_color(color)),
+        None => ShapeFormat::new().set_no_fill().set_no_line(),
+    };
+    let across = match style.align {
+        Some(Align::Center) => ShapeTextHorizontalAlignment::Center,
+        Some(Align::Right) => ShapeTextHorizontalAlignment::Right,
+        _ => ShapeTextHorizontalAlignment::Left,
+    };
+    let down = match style.vertical {
+        Some(VerticalAlign::Middle) => ShapeTextVerticalAlignment::Middle,
+        Some(VerticalAlign::Bottom) => ShapeTextVerticalAlignment::Bottom,
+        _ => ShapeTextVerticalAlignment::Top,
+    };
+    let text = ShapeText::new().set_horizontal_alignment(across).set_vertical_alignment(down);
+    Shape::textbox().set_text(title).set_font(&font).set_format(&format).set_text_options(&text)
+}
+
+fn zoom(pixels: [u32; 2], factor: f64) -> [u32; 2] {
+    pixels.map(|pixels| (f64::from(pixels) * factor).round() as u32)
+}
+
+/// Returns a chart that has only its place and its size.
+fn place(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
+    let along = |axis: Axis, [line, offset, extent]: [&str; 3]| {
+        let corner = |name| {
+            let value = |part| anchor.child(name)?.child(part)?.text.trim().parse::<f64>().ok();
+            Some(((value(line)? as usize).min(axis.count() - 1), value(offset).unwrap_or(0.0) / EMU))
+        };
+        let (first, offset) = corner("from")?;
+        let pixels = match corner("to") {
+            Some((last, more)) => {
+                pixels_before(sheet, axis, last) + more - pixels_before(sheet, axis, first) - offset
+            }
+            None => number::<f64>(&anchor.child("ext")?.start, extent)? / EMU,
+        };
+        Some((first, offset.round() as u32, pixels.round() as u32))
+    };
+    let (row, down, height) = along(Axis::Row, ["row", "rowOff", "cy"])?;
+    let (col, across, width) = along(Axis::Col, ["col", "colOff", "cx"])?;
+    Some(ImportedChart {
+        at: Position { row, col },
+        offset: zoom([across, down], ZOOM),
+        size: [width, height],
+        ..ImportedChart::default()
+    })
+}
+
+/// Returns the distance of a line from the first one, in the pixels of other programs.
+fn pixels_before(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
+    let (usual, scale) = match axis {
+        Axis::Row => (20.0, 96.0 / 72.0 / POINT_PIXELS),
+        Axis::Col => (64.0, THEIR_DIGIT_PIXELS / DIGIT_PIXELS),
+    };
+    let more = sheet.lines.iter().filter(|lines| lines.range.axis == axis).map(|lines| {
+        let size = if lines.hidden { 0.0 } else { lines.size.map_or(usual, |size| (size * scale).round()) };
+        (size - usual) * line.saturating_sub(lines.range.at).min(lines.range.count) as f64
+    });
+    usual * line as f64 + more.sum::<f64>()
+}

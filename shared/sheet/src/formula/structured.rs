@@ -1,0 +1,203 @@
+//! Structured references: `Costs[Price]`, `Costs[@Price]`, `Costs[[#Totals],[Price]]` (ECMA-376 part 1,
+//! 18.17.2.3).
+//!
+//! In the stored form, a reference to the heading stands before the name of a column. So the formula follows
+//! when somebody renames the heading. The name counts if that cell is no heading any more.
+
+use std::ops::Range;
+
+use super::scan::{bracketed_len, is_word, quoted_len};
+use super::{REF_ERROR, refer};
+use crate::address::column_name;
+use crate::{CellRange, Position, Sheet, Table, Workbook};
+
+/// Letters that have `'` before them in the name of a column.
+const ESCAPED: [char; 4] = ['[', ']', '#', '\''];
+
+/// A structured reference.
+pub struct Structured<'f> {
+    /// Name of its table. It may be empty.
+    pub table: &'f str,
+    /// The text between its outer brackets.
+    inside: &'f str,
+}
+
+/// Returns a formula in which `map` has replaced each structured reference. With `None`, one stays.
+pub fn replace(formula: String, mut map: impl FnMut(&Structured<'_>) -> Option<String>) -> String {
+    if !formula.contains('[') {
+        return formula;
+    }
+    let (mut out, mut rest) = (String::with_capacity(formula.len()), &formula[..]);
+    while let Some(first) = rest.chars().next() {
+        let word = rest.find(|c| !is_word(c)).unwrap_or(rest.len());
+        let brackets = bracketed_len(&rest[word..]);
+        let len = match (first, brackets) {
+            (_, Some(len)) => word + len,
+            ('"' | '\'', _) => quoted_len(rest, first).unwrap_or(rest.len()),
+            _ => word.max(first.len_utf8()),
+        };
+        let new = brackets
+            .and_then(|_| map(&Structured { table: &rest[..word], inside: &rest[word + 1..len - 1] }));
+        out.push_str(new.as_deref().unwrap_or(&rest[..len]));
+        rest = &rest[len..];
+    }
+    out
+}
+
+/// Returns a shown formula with addresses in the place of structured references. `row` is that of its cell.
+/// `push_name` writes the name of a sheet with its `!`.
+pub fn with_addresses(
+    formula: String,
+    workbook: &Workbook,
+    row: Option<usize>,
+    push_name: impl Fn(&mut String, &Sheet),
+) -> String {
+    replace(formula, |reference| {
+        let found = workbook
+            .table(reference.table)
+            .and_then(|(sheet, table)| Some((sheet, reference.address(table, row)?)));
+        let Some((sheet, address)) = found else { return Some(REF_ERROR.to_owned()) };
+        let mut out = String::new();
+        push_name(&mut out, sheet);
+        Some(out + &address)
+    })
+}
+
+/// Adds the references to the headings. A reference without a table gets the only one of the sheet that has
+/// its columns.
+pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
+    replace(stored, |reference| {
+        let (sheet, table) = workbook.table(reference.table).or_else(|| {
+            let sheet = workbook.sheet(here).filter(|_| reference.table.is_empty())?;
+            let mut fitting = sheet.tables().iter().filter(|table| reference.cols(table).is_some());
+            Some((sheet, fitting.next().filter(|_| fitting.next().is_none())?))
+        })?;
+        let mut inside = reference.inside.to_owned();
+        for item in reference
+            .items()
+            .into_iter()
+            .rev()
+            .filter(|item| !reference.inside[item.clone()].starts_with('#'))
+        {
+            let name = &reference.inside[item.clone()];
+            let heading = CellRange::cell(Position {
+                row: table.range.first_row,
+                col: table.column(&unescaped(name))?,
+            });
+            // Quotes would hide the references behind them.
+            let name = if name.contains(['"', '\'']) { "" } else { name };
+            inside.replace_range(item, &(refer(sheet, heading, true, true)? + name));
+        }
+        Some(format!("{}[{inside}]", table.name))
+    })
+}
+
+/// Returns the name of the column with this heading, as a formula has it.
+pub(super) fn heading(sheet: &Sheet, at: Position) -> Option<String> {
+    let table = sheet
+        .tables()
+        .iter()
+        .find(|table| table.range.first_row == at.row && table.range.contains((at.row, at.col)))?;
+    table.columns.get(at.col - table.range.first_col).map(|name| escaped(name))
+}
+
+impl Structured<'_> {
+    /// Returns its address in a table, without the sheet. `row` is that of the formula.
+    pub fn address(&self, table: &Table, row: Option<usize>) -> Option<String> {
+        let (all, mut rows) = (table.range, Vec::new());
+        let is_own_row = self.is_own_row();
+        for item in self.items() {
+            match &*self.inside[item].to_lowercase() {
+                "#all" => rows.extend([all.first_row, all.last_row]),
+                "#data" => rows.extend([table.data()?.first_row, table.data()?.last_row]),
+                "#headers" => rows.push(all.first_row),
+                "#totals" => rows.push(table.has_totals.then_some(all.last_row)?),
+                _ => {}
+            }
+        }
+        if is_own_row {
+            rows.push(
+                row.filter(|row| table.data().is_some_and(|data| data.contains((*row, data.first_col))))?,
+            );
+        } else if rows.is_empty() {
+            rows.extend([table.data()?.first_row, table.data()?.last_row]);
+        }
+        let cols = self.cols(table)?;
+        let corner = |row: &usize, col| {
+            format!("${}{}{}", column_name(col), if is_own_row { "" } else { "$" }, row + 1)
+        };
+        let first = corner(rows.iter().min()?, cols.iter().copied().min().unwrap_or(all.first_col));
+        let last = corner(rows.iter().max()?, cols.iter().copied().max().unwrap_or(all.last_col));
+        Some(if first == last { first } else { format!("{first}:{last}") })
+    }
+
+    /// Returns it with the name of its table: as people type it, or as a file must have it.
+    pub fn written(&self, table: &str, is_for_file: bool) -> String {
+        let items = self.items().into_iter().map(|item| &self.inside[item]);
+        let (parts, cols): (Vec<&str>, Vec<&str>) = items.partition(|item| item.starts_with('#'));
+        let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == ' ');
+        let bracketed = |names: &[&str], sign| {
+            names.iter().map(|name| format!("[{name}]")).collect::<Vec<_>>().join(sign)
+        };
+        let inside = match (self.is_own_row(), &parts[..], &cols[..]) {
+            (true, _, [one]) if !is_for_file && is_plain(one) && !one.contains(' ') => format!("@{one}"),
+            (true, _, _) if !is_for_file => format!("@{}", bracketed(&cols, ":")),
+            (true, _, []) => "#This Row".to_owned(),
+            (true, _, _) => format!("[#This Row],{}", bracketed(&cols, ":")),
+            (false, [], [one]) | (false, [one], []) if is_plain(one.trim_start_matches('#')) => {
+                (*one).to_owned()
+            }
+            (false, [], _) => bracketed(&cols, ":"),
+            (false, _, []) => bracketed(&parts, ","),
+            (false, _, _) => format!("{},{}", bracketed(&parts, ","), bracketed(&cols, ":")),
+        };
+        format!("{table}[{inside}]")
+    }
+
+    fn is_own_row(&self) -> bool {
+        self.inside.starts_with('@')
+            || self.items().into_iter().any(|item| self.inside[item].eq_ignore_ascii_case("#this row"))
+    }
+
+    /// Returns the positions of the columns that it names. `None` if one is missing.
+    fn cols(&self, table: &Table) -> Option<Vec<usize>> {
+        let is_part = |name: &&str| {
+            ["#all", "#data", "#headers", "#totals", "#this row"].contains(&&*name.to_lowercase())
+        };
+        let names = self.items().into_iter().map(|item| &self.inside[item]).filter(|name| !is_part(name));
+        names.map(|name| table.column(&unescaped(name))).collect()
+    }
+
+    /// Returns the places of its columns and of words such as `#All`, bytes.
+    fn items(&self) -> Vec<Range<usize>> {
+        let (mut items, mut at) = (Vec::new(), usize::from(self.inside.starts_with('@')));
+        while at < self.inside.len() {
+            let rest = self.inside[at..].trim_start_matches([',', ':', ' ']);
+            let start = self.inside.len() - rest.len();
+            let Some(len) = bracketed_len(rest) else {
+                // One name needs no brackets of its own, and may begin with a space.
+                items.extend(
+                    (items.is_empty() || !rest.is_empty())
+                        .then(|| if items.is_empty() { at } else { start }..self.inside.len()),
+                );
+                break;
+            };
+            items.push(start + 1..start + len - 1);
+            at = start + len;
+        }
+        items
+    }
+}
+
+fn escaped(name: &str) -> String {
+    let letters = name.chars().enumerate();
+    letters
+        .flat_map(|(at, c)| {
+            (ESCAPED.contains(&c) || at == 0 && c == '@').then_some('\'').into_iter().chain([c])
+        })
+        .collect()
+}
+
+fn unescaped(name: &str) -> String {
+    name.split("''").map(|part| part.replace('\'', "")).collect::<Vec<_>>().join("'")
+}
