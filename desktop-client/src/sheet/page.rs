@@ -86,7 +86,11 @@ impl Component for SheetPage {
         root.append(find.widget());
         root.append(replace.widget());
         root.append(parts.tools.widget());
-        root.append(parts.bar.widget());
+        let row = gtk::Box::default();
+        parts.bar.widget().set_hexpand(true);
+        row.append(parts.bar.widget());
+        row.append(parts.tools.data_row());
+        root.append(&row);
         root.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
         let notice = Notice::opening();

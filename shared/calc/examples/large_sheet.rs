@@ -80,6 +80,25 @@ fn main() {
             computed(&evaluator);
         });
     }
+
+    // Each row looks up its number in a list of 100.
+    let line = |row: usize| {
+        let list = if row < 100 { format!("\t{row}\t{}", row * 2) } else { String::new() };
+        format!("{}\t=XLOOKUP(A{},$C$1:$C$100,$D$1:$D$100){list}\n", row % 100, row + 1)
+    };
+    let mut ana = SheetDocument::new(7).expect("a sheet");
+    ana.paste_text(&sheet, first, &(0..rows).map(line).collect::<String>()).expect("a paste");
+    step("lookups", || {
+        evaluator.load(ana.workbook());
+        computed(&evaluator);
+    });
+    for text in ["7", "8", "9"] {
+        let edit = ana.type_into(&sheet, Position::default(), text).expect("an edit");
+        step("one lookup", || {
+            evaluator.follow(ana.workbook(), &edit.changes);
+            computed(&evaluator);
+        });
+    }
 }
 
 /// Does a step, and prints its time, the processor time of this program meanwhile, and the memory after it.

@@ -32,28 +32,30 @@ pub(super) fn id(sheet: &str, rule: &str) -> String {
 /// Returns the further sheets.
 pub(super) fn sheets(workbook: &Workbook) -> Vec<SheetInput> {
     let mut room = RULE_FORMULAS_MAX;
-    let sheet = |(sheet, rule, RuleFormula { stored, cells }): (SheetId, Arc<str>, RuleFormula)| {
-        let here: &Sheet = workbook.sheet(&sheet)?;
-        room = room.checked_sub(cells.cells())?;
-        // `AND` makes one value of an array, which must not spill.
-        let first = show(&with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
-        let first = format!("=AND({})", first.trim_start_matches('='));
-        let copies = cells.positions().map(|at| {
-            let copy = formula::shift(
-                &first,
-                (at.row - cells.first_row) as isize,
-                (at.col - cells.first_col) as isize,
-            );
-            ((at.row as u32, at.col as u32), copy.map_or(Input::Refused, Input::formula))
-        });
-        Some(SheetInput {
-            id: id(&sheet, &rule).into(),
-            name: "".into(),
-            cells: copies.collect(),
-            skipped: Skipped::default(),
-            rows: here.rows().order().clone(),
-            cols: here.cols().order().clone(),
-        })
-    };
+    let sheet =
+        |(sheet, rule, RuleFormula { stored, cells, is_number }): (SheetId, Arc<str>, RuleFormula)| {
+            let here: &Sheet = workbook.sheet(&sheet)?;
+            room = room.checked_sub(cells.cells())?;
+            // The function makes one value of an array, which must not spill.
+            let first = show(&with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
+            let first =
+                format!("={}({})", if is_number { "MAX" } else { "AND" }, first.trim_start_matches('='));
+            let copies = cells.positions().map(|at| {
+                let copy = formula::shift(
+                    &first,
+                    (at.row - cells.first_row) as isize,
+                    (at.col - cells.first_col) as isize,
+                );
+                ((at.row as u32, at.col as u32), copy.map_or(Input::Refused, Input::formula))
+            });
+            Some(SheetInput {
+                id: id(&sheet, &rule).into(),
+                name: "".into(),
+                cells: copies.collect(),
+                skipped: Skipped::default(),
+                rows: here.rows().order().clone(),
+                cols: here.cols().order().clone(),
+            })
+        };
     of(workbook).into_iter().filter_map(sheet).collect()
 }

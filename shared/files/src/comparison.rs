@@ -51,6 +51,8 @@ enum Difference {
     Unknown,
     /// Its result has more cells than it fills in the file.
     Larger,
+    /// It gives an error, and the file has a value.
+    Error,
     Other,
 }
 
@@ -110,7 +112,12 @@ pub(super) fn compare(
         };
         let is_larger =
             filled.len() > *cells || matches!(&filled[0].value, Value::Error(error) if error == "#SPILL!");
-        differences.insert((place, at), if is_larger { Difference::Larger } else { Difference::Other });
+        let difference = match filled[0].value {
+            _ if is_larger => Difference::Larger,
+            Value::Error(_) => Difference::Error,
+            _ => Difference::Other,
+        };
+        differences.insert((place, at), difference);
         if differences.len() <= FILE_NOTED_FORMULAS_MAX {
             note(place, at, format!("In the file, this formula {words}."));
         }
@@ -150,6 +157,8 @@ pub(super) enum Remedy {
     /// For a file that does not tell its array formulas: ranges in the place of one value get `@`. Calamine
     /// also loses parts of some references. So a formula that differs by itself gives way to its value.
     Intersect,
+    /// A formula that gives an error by itself gives way to its value, so that those that read it are right.
+    KeepForErrors,
     /// Each formula gives way to its value.
     KeepValues,
 }
@@ -170,6 +179,12 @@ impl Comparison {
                 cell.formula = match (difference, remedy) {
                     // The other cells of an array have given up their values.
                     (Difference::Unknown, _) | (_, Remedy::KeepValues) if size.is_none() => None,
+                    (Difference::Error, Remedy::KeepForErrors)
+                        if size.is_none() && !self.reads_difference(&formula, (place, cell.at), &names) =>
+                    {
+                        None
+                    }
+                    (_, Remedy::KeepForErrors) => continue,
                     (_, Remedy::Intersect) => Some(intersected(&formula, &ranges)).filter(|new| {
                         *new != formula || self.reads_difference(&formula, (place, cell.at), &names)
                     }),

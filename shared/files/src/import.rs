@@ -67,7 +67,7 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     let (mut made, mut comparison) = make(&book, &kept)?;
     let remedies: &[Remedy] = match kind {
         Kind::Xls | Kind::Xlsb => &[Remedy::Intersect, Remedy::KeepValues],
-        Kind::Xlsx | Kind::Ods | Kind::Text => &[Remedy::Cut],
+        Kind::Xlsx | Kind::Ods | Kind::Text => &[Remedy::Cut, Remedy::KeepForErrors],
     };
     for remedy in remedies {
         // Each try takes as long as the first one. A large file must still open in time.

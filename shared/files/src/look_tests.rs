@@ -4,7 +4,7 @@ use rustidocs_calc::view::rendered::RenderedCell;
 use rustidocs_sheet::chart::Picture;
 use rustidocs_sheet::genesis::FIRST_SHEET;
 use rustidocs_sheet::properties::PageSetup;
-use rustidocs_sheet::rules::{Rule, Test};
+use rustidocs_sheet::rules::{Operand, Rule, Stop, Test, Threshold};
 use rustidocs_sheet::{
     Action, ChartAction, ChartChange, ChartKind, InputContext, SheetChange, SheetDocument, Stacking, Style,
     StyleChange,
@@ -73,6 +73,18 @@ fn formulas_scales_and_bars_colour_cells_also_after_xlsx() {
     assert_eq!(fills, ["", "#0000ff", "#ffffff", "#8080ff", "#0000ff"]);
     let [half, whole] = ["D3", "D4"].map(|name| rendered(&theirs, name).bar.unwrap().to);
     assert_eq!(2.0 * half, whole);
+}
+
+#[test]
+fn a_bar_may_end_at_the_value_of_a_cell() {
+    let mut ours = budget();
+    let stops = [Threshold::Number(0.0), Threshold::Formula].map(|at| Stop { at, color: "#0000ff".into() });
+    let style = Style { number_format: Some(";;;".into()), ..Style::default() };
+    let values = vec![Operand::Text("=$D$4*2".into())];
+    let rule = Rule { test: Test::Bar, values, style, stops: stops.into(), is_open: true };
+    ours.add_rule(FIRST_SHEET, range("C2", "C4"), &rule).unwrap();
+    let cell = rendered(&through_xlsx(&ours), "C3");
+    assert_eq!((&*cell.text, cell.bar.unwrap().to), ("", 0.25));
 }
 
 #[test]

@@ -210,3 +210,12 @@ fn a_table_grows_with_its_rows_and_goes_through_a_file() {
     document.type_into(&sheet, at("C1"), "Twice").unwrap();
     assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), Value::Number(14.0)));
 }
+
+#[test]
+fn a_formula_that_fails_only_here_keeps_its_value_for_those_that_read_it() {
+    let cells = "A1 31/12/2020 15:00 | B1 =INT(A1) → 44196 | C1 =B1+1 → 44197 | D1 =[1]Other!A1 → #REF! | E1 =MAX(D1) → #REF!";
+    let (document, losses) = document(&xlsx(&[("S", cells)], ""));
+    assert_eq!(of_formulas(&losses), [2, 0, 0, 0]);
+    assert_eq!(shown(&document, "C1"), ("=B1+1".to_owned(), Value::Number(44197.0)));
+    assert!(notes(&document).contains("=INT(A1)"));
+}

@@ -61,6 +61,8 @@ pub enum Threshold {
     Percent(f64),
     /// The number below which so many percent of the others lie.
     Percentile(f64),
+    /// The value of the rule's formula.
+    Formula,
 }
 
 /// The formula of a rule, and the cells for which it is computed.
@@ -70,6 +72,8 @@ pub struct RuleFormula {
     pub stored: String,
     /// The cells. They are one column if the formula is the same in all columns.
     pub cells: CellRange,
+    /// True if it gives a number of a scale or of bars, and not a condition.
+    pub is_number: bool,
 }
 
 /// A condition for the value of a cell.
@@ -234,6 +238,14 @@ impl Rule {
         rule.is_complete().then_some(rule)
     }
 
+    /// Returns its formula: that of its condition, or that of one number of a scale or of bars.
+    pub fn formula(&self) -> Option<&str> {
+        match (self.test, &self.values[..]) {
+            (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(formula)]) => Some(formula),
+            _ => None,
+        }
+    }
+
     /// Returns the colour that stands for the rule in a list.
     pub fn swatch(&self) -> Option<String> {
         self.stops.last().map(|stop| stop.color.clone()).or_else(|| self.style.fill.clone())
@@ -254,7 +266,8 @@ impl Rule {
             _ => 0..=0,
         };
         stops.contains(&self.stops.len())
-            && self.values.len() == self.test.values()
+            && self.values.len()
+                == self.test.values() + self.stops.iter().filter(|it| it.at == Threshold::Formula).count()
             && self.values.iter().all(is_usable)
     }
 
@@ -385,16 +398,17 @@ impl StoredRule {
     /// Returns its formula, if it has one. Of a long range, the cells far behind the last content are left
     /// out.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
-        let (Test::Formula, [Operand::Text(kept)]) = (self.rule.test, &self.rule.values[..]) else {
-            return None;
-        };
-        let range = self.range;
+        let (kept, range) = (self.rule.formula()?, self.range);
         let stored = map_parts(kept, |part, axis, into| {
             let first = if axis == Axis::Row { range.first_row } else { range.first_col };
             let lines = sheet.dimension(axis);
             let at = first.checked_add_signed(part.id.strip_prefix(OFFSET)?.parse().ok()?)?;
             lines.at(at).filter(|_| into.is_none()).map(|line| lines.id(line).into_owned())
         });
+        if self.rule.test != Test::Formula {
+            let first = Position { row: range.first_row, col: range.first_col };
+            return Some(RuleFormula { stored, cells: CellRange::cell(first), is_number: true });
+        }
         // The steps spare most edits a new start of the engine.
         let (rows, cols) = sheet.used();
         let end = |used: usize, step: usize, first: usize, last: usize| {
@@ -406,7 +420,7 @@ impl StoredRule {
             end(cols, 16, range.first_col, range.last_col)
         };
         let last_row = end(rows, 256, range.first_row, range.last_row);
-        Some(RuleFormula { stored, cells: CellRange { last_row, last_col, ..range } })
+        Some(RuleFormula { stored, cells: CellRange { last_row, last_col, ..range }, is_number: false })
     }
 
     /// Returns true if its formula has the same value in all columns of a row.

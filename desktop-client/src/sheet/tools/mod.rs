@@ -66,6 +66,7 @@ type IsOn = fn(&Tools) -> bool;
 
 struct Parts {
     root: gtk::ScrolledWindow,
+    data_row: gtk::ScrolledWindow,
     number: gtk::MenuButton,
     size: gtk::MenuButton,
     settings: gtk::MenuButton,
@@ -205,22 +206,26 @@ impl Toolbar {
             (icon_button("insert-link-symbolic", tr("Link (Ctrl+K)")), ToolEvent::AskLink),
         ];
         data.iter().for_each(|(button, _)| button.set_focus_on_click(false));
-        group(&data.each_ref().map(|(button, _)| button.upcast_ref::<gtk::Widget>()));
+        let second = gtk::Box::builder().css_classes(["toolbar", "sheet-tools"]).build();
+        data.iter().for_each(|(button, _)| second.append(button));
         let settings = menu_button(tr("Settings of the sheet"));
         settings.set_icon_name("emblem-system-symbolic");
-        row.append(&settings);
+        second.append(&settings);
 
-        // The theme gives a background to buttons without a plain icon. They would look switched on.
-        std::iter::successors(row.first_child(), WidgetExt::next_sibling)
-            .for_each(|it| it.add_css_class("flat"));
-
-        // In a narrow window, the row scrolls. The button with the keyboard focus is always visible.
-        let root = gtk::ScrolledWindow::builder()
-            .child(&row)
-            .vscrollbar_policy(gtk::PolicyType::Never)
-            .hscrollbar_policy(gtk::PolicyType::External)
-            .css_classes(["tool-row"])
-            .build();
+        let [root, data_row] = [row, second].map(|row| {
+            // The theme gives a background to buttons without a plain icon. They would look switched on.
+            std::iter::successors(row.first_child(), WidgetExt::next_sibling)
+                .for_each(|it| it.add_css_class("flat"));
+            // In a narrow window, the row scrolls. The button with the keyboard focus is always visible.
+            gtk::ScrolledWindow::builder()
+                .child(&row)
+                .vscrollbar_policy(gtk::PolicyType::Never)
+                .hscrollbar_policy(gtk::PolicyType::External)
+                .css_classes(["tool-row"])
+                .build()
+        });
+        data_row.set_propagate_natural_width(true);
+        root.bind_property("sensitive", &data_row, "sensitive").build();
         let [bold, italic, underline, strike] = fonts;
         let mut toggles: Vec<(gtk::ToggleButton, IsOn)> =
             vec![(wrap.clone(), |tools| tools.wrap), (merge.clone(), |tools| tools.merged)];
@@ -235,6 +240,7 @@ impl Toolbar {
         }
         let toolbar = Toolbar(Rc::new(Parts {
             root,
+            data_row,
             number,
             size,
             settings,
@@ -280,6 +286,11 @@ impl Toolbar {
     /// The widget.
     pub fn widget(&self) -> &gtk::ScrolledWindow {
         &self.0.root
+    }
+
+    /// The buttons for sorting, filters, charts and the like. One row has no room for them.
+    pub fn data_row(&self) -> &gtk::ScrolledWindow {
+        &self.0.data_row
     }
 
     /// Calls `on_event` for everything that the person does.

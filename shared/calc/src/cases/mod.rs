@@ -119,7 +119,7 @@ fn formulas_that_people_write_have_the_right_value_or_an_error() {
 
 #[test]
 fn formulas_that_the_engine_alone_gets_wrong_have_the_right_value_or_an_error() {
-    check(include_str!("found.tsv"), 700);
+    check(include_str!("found.tsv"), 705);
 }
 
 #[test]

@@ -19,6 +19,9 @@ impl Rewriter {
                 let rest = self.same_function("IFS", rest);
                 Some(self.fill("IF(_a,_b,_c)", &[condition.clone(), value.clone(), rest]))
             }
+            ("OFFSET", [given @ .., Node::EmptyArgKind]) if given.len() >= 3 => {
+                Some(self.same_function(name, given))
+            }
             // Without a height, the result is as high as the reference.
             ("OFFSET", [from, rows, cols, Node::EmptyArgKind, width]) => {
                 let height = self.same_function("ROWS", std::slice::from_ref(from));
@@ -102,6 +105,19 @@ impl Rewriter {
                     }
                     // The engine refuses a missing argument, which is an empty text.
                     ("SUBSTITUTE", 2, Node::EmptyArgKind) => *arg = Node::StringKind(String::new()),
+                    // A text in a cell that `IF` has chosen is skipped, as in any other cell.
+                    ("SUM", _, Node::FunctionKind { args, .. })
+                        if name_of(arg) == "IF" && self.shape(arg) == Shape::One =>
+                    {
+                        let sum = |(place, branch): (usize, &Node)| match branch {
+                            Node::ReferenceKind { .. } if place > 0 => {
+                                self.same_function("SUM", std::slice::from_ref(branch))
+                            }
+                            _ => branch.clone(),
+                        };
+                        let args: Vec<Node> = args.iter().enumerate().map(sum).collect();
+                        *arg = self.same_function("IF", &args);
+                    }
                     ("MATCH", 1, _) => *arg = criteria::as_range(arg),
                     ("TEXTJOIN", 1, Node::EmptyArgKind) => *arg = Node::BooleanKind(true),
                     ("SORT", 1 | 2, Node::EmptyArgKind) => *arg = Node::NumberKind(1.0),

@@ -9,7 +9,7 @@
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
-use super::shape::Shape;
+use super::shape::{Shape, name_of};
 use super::{Refused, Rewriter, Rewritten};
 
 /// Maximum number of split criteria in one function.
@@ -55,6 +55,17 @@ impl Rewriter {
             ("COUNTIF", [range, criterion]) => (None, vec![(range.clone(), criterion.clone())]),
             ("SUMIF" | "AVERAGEIF", [range, criterion]) => {
                 (Some(range.clone()), vec![(range.clone(), criterion.clone())])
+            }
+            ("SUMIF" | "AVERAGEIF", [range, criterion, values])
+                if matches!(&*name_of(values), "OFFSET" | "INDIRECT") && size(range).is_some() =>
+            {
+                (
+                    Some(self.templates.fill_in_place(
+                        "OFFSET(_a,0,0,ROWS(_b),COLUMNS(_b))",
+                        &[values.clone(), range.clone()],
+                    )),
+                    vec![(range.clone(), criterion.clone())],
+                )
             }
             ("SUMIF" | "AVERAGEIF", [range, criterion, values]) => (
                 Some(as_large_as(&as_range(values), &as_range(range))),

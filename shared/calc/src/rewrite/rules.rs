@@ -105,7 +105,7 @@ const RULES: &[Rule] = &[
     rule("XNPV", 2, "XNPV()", "panics without dates"),
     rule("HYPERLINK", 1, "_a&\"\"", "its links are needed for the questions of `formatter`"),
     rule("HYPERLINK", 2, "_b", "its links are needed for the questions of `formatter`"),
-    rule("FORMULATEXT", 1, "NA()", "shows the rewritten formula"),
+    rule("EOMONTH", 2, "IF(_a=0,EOMONTH(2,_b)-(_b=0),EOMONTH(_a,_b))", "an empty cell is refused"),
 ];
 
 const PERCENTRANKS: &str = "PERCENTRANK PERCENTRANK.INC PERCENTRANK.EXC";
@@ -138,6 +138,8 @@ impl Rewriter {
             (_, [_, ..]) if name.starts_with("IM") && !has(name, Trait::Number) => {
                 Ok(self.fill("IF(ISNUMBER(SEARCH(\"n\",_a)),1/0,_a)", &[node]))
             }
+            // It would show the rewritten formula.
+            ("FORMULATEXT", _) => Err(Refused),
             ("INT", [number]) if kind(number) == Kind::Short => Ok(node),
             ("SORT" | "SORTBY", _) => Ok(self.sorted(name, args).unwrap_or(node)),
             // The engine has sheets of its own.

@@ -25,6 +25,9 @@ fn counting(name: &str, args: &[Node]) -> Option<&'static str> {
         ("AVERAGE" | "COUNT" | "MEDIAN" | "LARGE" | "SMALL" | "STDEV" | "STDEV.S" | "MODE", _) => NUMBERS,
         ("AGGREGATE", [Node::NumberKind(function), ..]) if *function != 3.0 => NUMBERS,
         ("COUNTA", _) => "1",
+        ("UNIQUE", [_]) => "0",
+        ("TEXTJOIN", [_, Node::BooleanKind(true) | Node::NumberKind(1.0) | Node::EmptyArgKind, ..])
+        | ("CONCAT", _) => "IFERROR(LEN(_a),0)",
         _ => return None,
     })
 }

@@ -61,8 +61,9 @@ impl Values {
                     style.fill = style.fill.or_else(|| self.shade(sheet, stored, *number))
                 }
                 (Test::Bar, Value::Number(number)) => bar = bar.or_else(|| self.bar(sheet, stored, *number)),
-                _ => style.fill_in(&stored.rule.style),
+                _ => {}
             }
+            style.fill_in(&stored.rule.style);
             if !stored.rule.is_open {
                 break;
             }
@@ -70,11 +71,26 @@ impl Values {
         (style, bar)
     }
 
+    /// Returns the value of the formula of a scale or of bars.
+    fn number_of(&self, sheet: &Sheet, stored: &StoredRule) -> Option<f64> {
+        let key = stored
+            .rule
+            .formula()
+            .and_then(|_| sheet.key_at(stored.range.first_row, stored.range.first_col))?;
+        match self.of_formula(&rule_formulas::id(sheet.id(), &stored.id), key)? {
+            Value::Number(number) => Some(*number),
+            _ => None,
+        }
+    }
+
     /// Returns the colour of a number in a colour scale.
     fn shade(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<String> {
-        let all = self.repeated(sheet, stored);
-        let stops =
-            stored.rule.stops.iter().map(|stop| Some((threshold(stop.at, &all.numbers)?, rgb(&stop.color)?)));
+        let (all, own) = (self.repeated(sheet, stored), self.number_of(sheet, stored));
+        let stops = stored
+            .rule
+            .stops
+            .iter()
+            .map(|stop| Some((threshold(stop.at, &all.numbers, own)?, rgb(&stop.color)?)));
         let stops: Vec<(f64, [u8; 3])> = stops.collect::<Option<_>>()?;
         let [(low, one), (high, other)] =
             stops.windows(2).find(|two| number <= two[1].0).or(stops.windows(2).last())?
@@ -91,7 +107,8 @@ impl Values {
     /// Returns the bar of a number. It begins at 0, unless the rule has other numbers for its ends.
     fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<Bar> {
         let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.repeated(sheet, stored));
-        let (low, high) = (threshold(first.at, &all.numbers)?, threshold(last.at, &all.numbers)?);
+        let own = self.number_of(sheet, stored);
+        let (low, high) = (threshold(first.at, &all.numbers, own)?, threshold(last.at, &all.numbers, own)?);
         let low = if first.at == Threshold::Percent(0.0) { low.min(0.0) } else { low };
         let high = if last.at == Threshold::Percent(100.0) { high.max(0.0) } else { high };
         let share = |number: f64| ((number - low) / (high - low)).clamp(0.0, 1.0);
@@ -151,10 +168,11 @@ impl Found {
 }
 
 /// Returns the number of a threshold. `numbers` are those of its range, in rising order.
-fn threshold(at: Threshold, numbers: &[f64]) -> Option<f64> {
+fn threshold(at: Threshold, numbers: &[f64], of_formula: Option<f64>) -> Option<f64> {
     let between = |low: &f64, high: &f64, share: f64| low + (high - low) * share;
     Some(match at {
         Threshold::Number(number) => number,
+        Threshold::Formula => of_formula?,
         Threshold::Percent(percent) => between(numbers.first()?, numbers.last()?, percent / 100.0),
         Threshold::Percentile(percent) => {
             let place = (percent / 100.0).clamp(0.0, 1.0) * numbers.len().checked_sub(1)? as f64;

@@ -22,6 +22,9 @@ use crate::losses::{Losses, Lost};
 /// An invisible character. It keeps `rust_xlsxwriter` from taking a title such as `Sold!Q1` for a reference.
 const JOINER: char = '\u{2060}';
 
+/// Most bytes of the names of points in one series. All series of a chart are one property of a document.
+const LABELS_BYTES_MAX: usize = 500;
+
 /// The cells of a series, in the order of [`Series::cells`], each with the name of its sheet.
 type Cells = [Option<(String, CellRange)>; 3];
 
@@ -178,7 +181,8 @@ pub(super) fn read(
         DataLayout { header_row: name.is_some(), header_col: points.is_some(), series_in_rows: false },
         DataLayout { header_row: points.is_some(), header_col: name.is_some(), series_in_rows: true },
     ];
-    let is_plain = |it: &Series| !it.is_line && !it.is_secondary && it.color.is_none();
+    let is_plain =
+        |it: &Series| !it.is_line && !it.is_secondary && it.color.is_none() && it.labels.is_empty();
     let same =
         layouts.into_iter().find(|layout| series.iter().all(is_plain) && drawn(sheet, data, *layout) == all);
     // Every chart gets our axes and legend.
@@ -214,12 +218,26 @@ fn title(title: &Element) -> String {
     (lines.join(" ") + &title.texts("v")).replace(JOINER, "")
 }
 
+/// Reads names of points that stand in the chart itself. `None` if they are long.
+fn labels(points: &Element) -> Option<Vec<String>> {
+    let labels: Vec<String> = points
+        .child("strLit")
+        .or(points.child("numLit"))?
+        .all("pt")
+        .iter()
+        .map(|point| point.texts("v"))
+        .collect();
+    (labels.iter().map(|label| label.len() + 3).sum::<usize>() <= LABELS_BYTES_MAX).then_some(labels)
+}
+
 /// Returns `None` if the series has numbers that are not in one range.
 fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<Series> {
     let cells = |part: &Element| Some(part.texts("f")).filter(|text| reference(text).is_some());
-    let points = match theirs.child("cat").or(theirs.child("xVal")) {
-        Some(points) => cells(points)?,
-        None => String::new(),
+    let (points, labels) = match (theirs.child("cat"), theirs.child("xVal")) {
+        (_, Some(points)) => (cells(points)?, Vec::new()),
+        (Some(points), _) => cells(points)
+            .map_or_else(|| Some((String::new(), labels(points)?)), |it| Some((it, Vec::new())))?,
+        _ => Default::default(),
     };
     let (values, name) = (cells(theirs.child("val").or(theirs.child("yVal"))?)?, theirs.child("tx"));
     let (look, named) = (theirs.child("spPr"), name.and_then(cells));
@@ -232,6 +250,7 @@ fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme)
     Some(Series {
         name: name.filter(|_| named.is_none()).map(title).unwrap_or_default(),
         cells: [named.unwrap_or_default(), points, values],
+        labels,
         is_line,
         is_secondary: false,
         color: fill.filter(|_| kind != ChartKind::Pie).and_then(|fill| theme.of_drawing(fill)),

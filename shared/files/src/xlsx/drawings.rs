@@ -146,6 +146,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Los
             ),
         };
         losses.add(kind, usize::from(!written));
+        losses.add(Lost::ChartDetails, usize::from(ours.series.iter().any(|it| !it.labels.is_empty())));
     }
 }
 

@@ -151,7 +151,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         };
         let before = sheet.rules.len();
         sheet.rules.retain_mut(|(range, rule)| match (rule.test, &mut rule.values[..]) {
-            (Test::Formula, [Operand::Text(text)]) => {
+            (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(text)]) => {
                 let first = Position { row: range.first_row, col: range.first_col };
                 scope.typed(text, (Some(place), Some(first))).map(|typed| *text = typed).is_some()
             }
@@ -258,6 +258,9 @@ pub(crate) fn cell(
     ImportedCell { at, value, formula }
 }
 
+/// The errors that a file may have as values.
+const ERRORS: [&str; 6] = ["#DIV/0!", "#N/A", "#NAME?", "#NUM!", "#REF!", "#VALUE!"];
+
 /// Turns the formulas of a sheet into those that people type. Cells that refer to other files keep only their
 /// values, if the file has values. Returns their number.
 fn type_formulas(
@@ -271,7 +274,11 @@ fn type_formulas(
         cell.formula = match typed(&stored, cell.at) {
             None if has_values && cell.value != Typed::Nothing => {
                 dropped += 1;
-                None
+                // A constant error is a formula here.
+                match &cell.value {
+                    Typed::Text(text) if ERRORS.contains(&text.as_str()) => Some(format!("={text}")),
+                    _ => None,
+                }
             }
             // It shows an error.
             None => Some(format!("={stored}")),

@@ -4,7 +4,7 @@ use rust_xlsxwriter::{
     ConditionalFormat2ColorScale, ConditionalFormat3ColorScale, ConditionalFormatBlank,
     ConditionalFormatCell, ConditionalFormatCellRule as Compare, ConditionalFormatDataBar,
     ConditionalFormatDuplicate, ConditionalFormatFormula, ConditionalFormatText, ConditionalFormatTextRule,
-    ConditionalFormatType, Formula, Worksheet, XlsxError,
+    ConditionalFormatType, ConditionalFormatValue, Formula, Worksheet, XlsxError,
 };
 use rustidocs_sheet::formula::{absolute, shift};
 use rustidocs_sheet::rules::{Operand, Rule, Stop, Test, Threshold};
@@ -22,6 +22,9 @@ use crate::package::{Package, flag, number};
 
 /// Most cells of a rule whose formula reads all of them for each one.
 const COMPARED_CELLS_MAX: usize = 2_000;
+
+/// The format of cells that show only their bars.
+const NO_NUMBER: &str = ";;;";
 
 /// Reads the rules of a part with a sheet, the strongest first. Their formulas are still those of the file.
 pub(super) fn read(
@@ -46,7 +49,8 @@ pub(super) fn read(
                 losses.add(Lost::ConditionalFormats, 1);
                 continue;
             };
-            let rule = Rule { style: look, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
+            let style = if rule.stops.is_empty() { look } else { rule.style };
+            let rule = Rule { style, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
             // Here a rule has one range, and a scale compares only its cells.
             losses.add(Lost::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
             found.extend(
@@ -79,12 +83,16 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
     {
         let colors: Vec<&Element> =
             element.children.iter().filter(|it| matches!(it.name(), "color" | "fillColor")).collect();
+        let mut values = Vec::new();
         let stop = |(at, color): (&Element, &&Element)| {
-            Some(Stop { at: threshold(at)?, color: theme.of_cell(color)? })
+            Some(Stop { at: threshold(at, &mut values)?, color: theme.of_cell(color)? })
         };
         let stops =
             element.all("cfvo").into_iter().zip(colors.iter().cycle()).map(stop).collect::<Option<_>>()?;
-        return Some(Rule { test, stops, ..Rule::default() });
+        let is_hidden = matches!(element.attribute("showValue").as_deref(), Some("0" | "false"));
+        let style = Style { number_format: is_hidden.then(|| NO_NUMBER.to_owned()), ..Style::default() };
+        return Some(Rule { test, stops, values, style, is_open: true })
+            .filter(|rule| rule.values.len() <= 1);
     }
     let formulas: Vec<&Element> =
         theirs.children.iter().filter(|it| matches!(it.name(), "formula" | "f")).collect();
@@ -177,22 +185,24 @@ fn as_formula(
     })
 }
 
-fn threshold(theirs: &Element) -> Option<Threshold> {
-    let value = || {
-        theirs
-            .attribute("val")
-            .unwrap_or_else(|| theirs.texts("f"))
-            .parse()
-            .ok()
-            .filter(|it: &f64| it.is_finite())
-    };
+/// Reads a number of a scale or of bars. If it is a formula, that is added to `formulas`.
+fn threshold(theirs: &Element, formulas: &mut Vec<Operand>) -> Option<Threshold> {
+    let text = theirs.attribute("val").unwrap_or_else(|| theirs.texts("f"));
+    let value = || text.parse().ok().filter(|it: &f64| it.is_finite());
     Some(match &*theirs.attribute("type")? {
         "min" | "autoMin" => Threshold::Percent(0.0),
         "max" | "autoMax" => Threshold::Percent(100.0),
         "percent" => Threshold::Percent(value()?),
         "percentile" => Threshold::Percentile(value()?),
-        _ => Threshold::Number(value()?),
+        _ => value().map(Threshold::Number).unwrap_or_else(|| {
+            formulas.push(Operand::Text(text));
+            Threshold::Formula
+        }),
     })
+}
+
+fn can_be_written(text: &str) -> bool {
+    formula::can_be_written(text) && !text.contains(['[', '@'])
 }
 
 /// Returns true if a text has none of the wildcards of a file.
@@ -273,6 +283,11 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
             Threshold::Percent(value) => (ConditionalFormatType::Percent, value),
             Threshold::Percentile(value) => (ConditionalFormatType::Percentile, value),
             Threshold::Number(value) => (ConditionalFormatType::Number, value),
+            Threshold::Formula => (ConditionalFormatType::Formula, 0.0),
+        };
+        let value: ConditionalFormatValue = match stop.at {
+            Threshold::Formula => Formula::new(rule.formula().filter(|text| can_be_written(text))?).into(),
+            _ => value.into(),
         };
         Some((kind, value, look::rgb(&stop.color)?))
     };
@@ -289,9 +304,7 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
                 ConditionalFormatText::new().set_rule(ConditionalFormatTextRule::Contains(text.clone()))
             );
         }
-        (Test::Formula, [Operand::Text(text)])
-            if formula::can_be_written(text) && !text.contains(['[', '@']) =>
-        {
+        (Test::Formula, [Operand::Text(text)]) if can_be_written(text) => {
             return add!(ConditionalFormatFormula::new().set_rule(text.as_str()));
         }
         (Test::Contains | Test::Formula, _) => return None,
@@ -299,22 +312,23 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
             return match (rule.test, &rule.stops.iter().map(stop).collect::<Option<Vec<_>>>()?[..]) {
                 (Test::Bar, [low, high]) => put!(
                     ConditionalFormatDataBar::new()
-                        .set_minimum(low.0, low.1)
-                        .set_maximum(high.0, high.1)
+                        .set_minimum(low.0, low.1.clone())
+                        .set_maximum(high.0, high.1.clone())
                         .set_fill_color(low.2)
+                        .set_bar_only(rule.style.number_format.as_deref() == Some(NO_NUMBER))
                 ),
                 (_, [low, high]) => put!(
                     ConditionalFormat2ColorScale::new()
-                        .set_minimum(low.0, low.1)
-                        .set_maximum(high.0, high.1)
+                        .set_minimum(low.0, low.1.clone())
+                        .set_maximum(high.0, high.1.clone())
                         .set_minimum_color(low.2)
                         .set_maximum_color(high.2)
                 ),
                 (_, [low, middle, high]) => put!(
                     ConditionalFormat3ColorScale::new()
-                        .set_minimum(low.0, low.1)
-                        .set_midpoint(middle.0, middle.1)
-                        .set_maximum(high.0, high.1)
+                        .set_minimum(low.0, low.1.clone())
+                        .set_midpoint(middle.0, middle.1.clone())
+                        .set_maximum(high.0, high.1.clone())
                         .set_minimum_color(low.2)
                         .set_midpoint_color(middle.2)
                         .set_maximum_color(high.2)

@@ -97,6 +97,9 @@ pub struct Series {
     /// References to its name, to the names or coordinates of its points, and to its values. The first two
     /// may be empty.
     pub cells: [String; 3],
+    /// The names of its points, unless cells have them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub labels: Vec<String>,
     /// True if it is drawn as a line, whatever the kind of the chart is.
     pub is_line: bool,
     /// True if its values have an axis of their own, at the right.

@@ -6,7 +6,7 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
-use crate::rules::{Entry, KEY, Operand, Rule, StoredRule, Test, with_offsets};
+use crate::rules::{Entry, KEY, Operand, Rule, StoredRule, with_offsets};
 use crate::{Edit, Position, SheetDocument, formula, key, read};
 
 impl SheetDocument {
@@ -50,7 +50,7 @@ impl SheetDocument {
 
     /// Returns a rule with its formula in the form that the document keeps.
     fn kept_rule(&self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Rule, EditError> {
-        let (Test::Formula, [Operand::Text(typed)]) = (rule.test, &rule.values[..]) else {
+        let Some(typed) = rule.formula() else {
             return Ok(rule.clone());
         };
         // It is computed in another sheet, where a text would name other cells.

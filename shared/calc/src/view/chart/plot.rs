@@ -165,6 +165,7 @@ impl Values {
         let names: Vec<String> = labels
             .iter()
             .flat_map(|it| it.keys.iter().map(|key| name(&self.shown(it.sheet, *key))))
+            .chain(sources[0].1.look.labels.iter().map(|label| name(label)))
             .collect();
         let is_scatter = kind == ChartKind::Scatter;
         plot.series = sources
@@ -230,7 +231,7 @@ impl Values {
         }
         if !is_scatter {
             let point = |place: usize| {
-                if labels.is_some() {
+                if labels.is_some() || !names.is_empty() {
                     names.get(place).cloned().unwrap_or_default()
                 } else {
                     (place + 1).to_string()
