@@ -176,7 +176,7 @@ pub fn apply(
             Action::Chart(ChartAction::InsertApart(all.collect::<Result<_, _>>()?))
         }
         Operation::ChangeChart { chart, change } => {
-            Action::Chart(ChartAction::Change(chart, chart_change(&scope, change)?))
+            Action::Chart(ChartAction::Change(chart, Box::new(chart_change(&scope, change)?)))
         }
         Operation::DeleteChart { chart } => Action::Chart(ChartAction::Delete(chart)),
     };

@@ -104,7 +104,7 @@ fn charts_of_ranges_that_lie_apart_pictures_and_text_boxes_come_back_from_xlsx()
         let ranges = vec![range("A1", "A4"), range("D1", "D4")];
         ours.act(FIRST_SHEET, &Action::Chart(ChartAction::InsertApart(ranges))).unwrap();
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
-        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
         let drawn = |document: &SheetDocument| {
             let (workbook, sheet) = (document.workbook(), &document.workbook().sheets()[0]);
             values(workbook)

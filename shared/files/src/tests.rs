@@ -144,7 +144,7 @@ fn charts_of_every_kind_come_back_from_xlsx() {
             ..ChartChange::default()
         };
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
-        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
         let charts =
             |of: &SheetDocument| Vec::from_iter(of.workbook().sheets()[0].charts().map(|it| it.1.clone()));
         assert_eq!(charts(&through_xlsx(&ours)), charts(&ours));

@@ -209,6 +209,9 @@ fn a_table_grows_with_its_rows_and_goes_through_a_file() {
     assert_eq!(shown(&document, "E1").1, Value::Number(14.0), "a total is no row of the table");
     document.type_into(&sheet, at("C1"), "Twice").unwrap();
     assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), Value::Number(14.0)));
+    document.insert_dimension(&sheet, rustidocs_sheet::Axis::Row, 2, 1).unwrap();
+    document.type_into(&sheet, at("B3"), "10").unwrap();
+    assert_eq!(shown(&document, "E1").1, Value::Number(34.0), "an inserted row has the formula too");
 }
 
 #[test]

@@ -248,7 +248,7 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &Act) -> Result<Edit
             match (nth(here.charts().map(|(id, _)| id), *which), act) {
                 (None, _) => return Ok(Edit::default()),
                 (Some(chart), Act::ChangeChart(_, change)) => {
-                    Action::Chart(ChartAction::Change(chart, change.clone()))
+                    Action::Chart(ChartAction::Change(chart, Box::new(change.clone())))
                 }
                 (Some(chart), _) => Action::Chart(ChartAction::Delete(chart)),
             }

@@ -7,7 +7,7 @@ use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::CellRange;
 
-use super::draw::{Colors, Frame, fill, letters};
+use super::draw::{Colors, Frame, data_bar, fill, letters};
 use super::model::BorderLine;
 use crate::sheet::selection::Position;
 use crate::sheet::strokes::stroke;
@@ -33,6 +33,7 @@ impl Frame<'_> {
             if let Some(shown) = shown {
                 let (x, y) = (self.x(range.first_col), self.y(range.first_row));
                 let (width, height) = (self.x(range.last_col + 1) - x, self.y(range.last_row + 1) - y);
+                data_bar(snapshot, shown, (x, y, width, height));
                 self.text(&context, snapshot, shown, &letters(shown, colors), (x, y, width, height));
             }
         }

@@ -207,15 +207,8 @@ impl Frame<'_> {
                 if let Some(color) = shown.and_then(|shown| shown.fill) {
                     fill(snapshot, &color, x, self.y(row), width, height);
                 }
-                if let Some((from, to, color)) = shown.and_then(|shown| shown.bar) {
-                    fill(
-                        snapshot,
-                        &with_alpha(&color, 0.7),
-                        x + from * width,
-                        self.y(row) + 2.0,
-                        (to - from) * width - 1.0,
-                        height - 5.0,
-                    );
+                if let Some(shown) = shown {
+                    data_bar(snapshot, shown, (x, self.y(row), width, height));
                 }
             }
         }
@@ -488,6 +481,14 @@ pub(super) fn letters(shown: &Shown, colors: &Colors) -> gdk::RGBA {
 
 pub(super) fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Rect {
     graphene::Rect::new(x as f32, y as f32, width as f32, height as f32)
+}
+
+/// Draws the bar of a conditional format into the rectangle of its cell.
+pub(super) fn data_bar(snapshot: &gtk::Snapshot, shown: &Shown, (x, y, width, height): (f64, f64, f64, f64)) {
+    if let Some((from, to, color)) = shown.bar {
+        let length = (to - from) * width - 1.0;
+        fill(snapshot, &with_alpha(&color, 0.7), x + from * width, y + 2.0, length, height - 5.0);
+    }
 }
 
 pub(super) fn fill(snapshot: &gtk::Snapshot, color: &gdk::RGBA, x: f64, y: f64, width: f64, height: f64) {

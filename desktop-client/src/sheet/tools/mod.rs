@@ -98,7 +98,8 @@ impl ToolEvent {
         let align = |align| Some(ToolEvent::Format(StyleChange::Align(Some(align))));
         match (key, modifiers.contains(ModifierType::SHIFT_MASK)) {
             (Key::u | Key::U, false) => Some(ToolEvent::Toggle(FontStyle::Underline)),
-            (Key::k | Key::K, false) => Some(ToolEvent::AskLink),
+            // Ctrl+K searches documents.
+            (Key::k | Key::K, true) => Some(ToolEvent::AskLink),
             (Key::backslash, _) => Some(ToolEvent::Format(StyleChange::Clear)),
             (Key::e | Key::E, true) => align(Align::Center),
             (Key::r | Key::R, true) => align(Align::Right),
@@ -203,7 +204,7 @@ impl Toolbar {
             (drawn(Icon::Freeze, tr("Freeze up to this cell, or unfreeze")), ToolEvent::Freeze),
             (drawn(Icon::Chart, tr("Insert a chart")), ToolEvent::Chart),
             (drawn(Icon::Table, tr("Make a table")), ToolEvent::Table),
-            (icon_button("insert-link-symbolic", tr("Link (Ctrl+K)")), ToolEvent::AskLink),
+            (icon_button("insert-link-symbolic", tr("Link (Ctrl+Shift+K)")), ToolEvent::AskLink),
         ];
         data.iter().for_each(|(button, _)| button.set_focus_on_click(false));
         let second = gtk::Box::builder().css_classes(["toolbar", "sheet-tools"]).build();

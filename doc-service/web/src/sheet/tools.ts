@@ -125,6 +125,7 @@ export class Tools {
     this.number.textContent = choice === null ? messages.formatting.custom : messages.formatting.choices[choice]
     setAttribute(this.numberMenu, 'aria-label', `${messages.formatting.number}: ${this.number.textContent}`)
     this.size.textContent = String((state.size ?? 22) / 2)
+    setAttribute(this.sizeMenu, 'aria-label', `${messages.formatting.font}: ${this.size.textContent}`)
     this.fewer.disabled = state.fewer == null
     this.more.disabled = state.more == null
     this.color.style.setProperty('--chosen', state.color ?? 'currentcolor')

@@ -214,7 +214,7 @@ pub enum ChartAction {
     /// Inserts a chart of several ranges that lie apart. The first one may name the points.
     InsertApart(Vec<CellRange>),
     /// Changes the chart with this id.
-    Change(String, ChartChange),
+    Change(String, Box<ChartChange>),
     /// Deletes the chart with this id.
     Delete(String),
 }

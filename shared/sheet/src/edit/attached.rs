@@ -90,10 +90,9 @@ impl SheetDocument {
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
                 self.change(edit, |txn, sheets| {
-                    drop(
-                        read::part(txn, sheets, home)
-                            .map(|map| map.insert(txn, chart::key(id, "series"), json)),
-                    )
+                    if let Some(map) = read::part(txn, sheets, home) {
+                        map.insert(txn, chart::key(id, "series"), json);
+                    }
                 })?;
             }
         }

@@ -26,7 +26,7 @@ impl SheetDocument {
                 self.add_chart(sheet, new_chart_apart(here, ranges).ok_or(EditError::Beyond)?)
             }
             ChartAction::Change(id, change) => {
-                let (chart, mut change) = (here.chart(id).ok_or(EditError::NoChart)?, change.clone());
+                let (chart, mut change) = (here.chart(id).ok_or(EditError::NoChart)?, (**change).clone());
                 if !chart.series.is_empty() && (change.data.is_some() || change.layout.is_some()) {
                     change.series.get_or_insert_default();
                 }
@@ -233,7 +233,7 @@ mod tests {
         let all = ana.document().encode_since(&StateVector::new()).unwrap();
         let mut ben = SheetDocument::load(8, &all).unwrap();
         let id = charts(&ben).remove(0).0;
-        let change = |change| ChartAction::Change(id.clone(), change);
+        let change = |change| ChartAction::Change(id.clone(), Box::new(change));
         let titled = ChartChange { title: Some("Prices".into()), ..ChartChange::default() };
         let renamed = act(&mut ana, change(titled.clone()));
         let moved = ChartChange { at: Some(at("D9")), size: Some([1, 99_999]), ..ChartChange::default() };

@@ -46,6 +46,9 @@ impl SheetDocument {
         let mut edit = self.begin();
         if let Some(before) = before {
             self.insert_before(&mut edit, sheet, axis, before, count)?;
+            if axis == Axis::Row && count > 0 {
+                self.fill_inserted(&mut edit, sheet, at, count)?;
+            }
         }
         Ok(edit)
     }

@@ -47,7 +47,9 @@ impl SheetDocument {
     pub(super) fn put_table(&mut self, edit: &mut Edit, sheet: &str, table: &Table) -> Result<(), EditError> {
         let (stored, names) =
             (table.stored(self.sheet(sheet)?).ok_or(EditError::Beyond)?, self.names.clone());
-        Ok(self.change(edit, |txn, _| drop(names.insert(txn, table.name.as_str(), stored)))?)
+        Ok(self.change(edit, |txn, _| {
+            names.insert(txn, table.name.as_str(), stored);
+        })?)
     }
 
     /// Returns the tables that may grow: they have no totals, and the row below them is empty.
@@ -88,28 +90,61 @@ impl SheetDocument {
         if table.range == before {
             return Ok(());
         }
-        let (mut formulas, mut looks) = (Vec::new(), Vec::new());
-        for col in before.first_col..=before.last_col {
-            let last = Position { row: before.last_row, col };
-            let is_whole = |formula: &String| {
-                before.rows() == 2
-                    || formula::shift(formula, -1, 0).ok()
-                        == self.formula_at(here, Position { row: last.row - 1, col })
-            };
-            let formula =
-                self.formula_at(here, last).filter(|formula| before.rows() > 1 && is_whole(formula));
+        self.put_table(edit, sheet, &table)?;
+        if before.rows() == 1 {
+            return Ok(());
+        }
+        let neighbour = (before.rows() > 2).then(|| before.last_row - 1);
+        let added = CellRange { first_row: before.last_row + 1, ..table.range };
+        self.continue_columns(edit, sheet, added, before.last_row, neighbour)
+    }
+
+    /// Gives the formulas of their columns to rows that were just inserted into tables.
+    pub(super) fn fill_inserted(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        at: usize,
+        count: usize,
+    ) -> Result<(), EditError> {
+        let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(Table::data).collect();
+        for data in all.into_iter().filter(|data| (data.first_row..=data.last_row).contains(&at)) {
+            let mut old = (data.first_row..at).rev().chain(at + count..=data.last_row);
+            let Some(model) = old.next() else { continue };
+            let added = CellRange { first_row: at, last_row: at + count - 1, ..data };
+            self.continue_columns(edit, sheet, added, model, old.next())?;
+        }
+        Ok(())
+    }
+
+    /// Copies styles and formulas of the row `model` into the cells that have none. A formula is that of its
+    /// column only if the row `neighbour` has it too.
+    fn continue_columns(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        added: CellRange,
+        model: usize,
+        neighbour: Option<usize>,
+    ) -> Result<(), EditError> {
+        let (here, mut formulas, mut looks) = (self.sheet(sheet)?, Vec::new(), Vec::new());
+        let copied =
+            |formula: &str, row: usize| formula::shift(formula, row as isize - model as isize, 0).ok();
+        for col in added.first_col..=added.last_col {
+            let formula = self.formula_at(here, Position { row: model, col }).filter(|formula| {
+                neighbour
+                    .is_none_or(|row| copied(formula, row) == self.formula_at(here, Position { row, col }))
+            });
             let style = |row| here.style(here.key_at(row, col)?).filter(|style| style.link.is_none());
-            for row in last.row + 1..=table.range.last_row {
+            for row in added.first_row..=added.last_row {
                 let copy = formula.as_ref().filter(|_| here.cell_at(row, col).is_none());
-                let copy =
-                    copy.and_then(|formula| formula::shift(formula, (row - last.row) as isize, 0).ok());
+                let copy = copy.and_then(|formula| copied(formula, row));
                 formulas.extend(copy.map(|copy| (Position { row, col }, Typed::Formula(copy))));
-                if before.rows() > 1 && style(row).is_none() && style(last.row).is_some() {
-                    looks.push((Position { row, col }, style(last.row).cloned()));
+                if style(row).is_none() && style(model).is_some() {
+                    looks.push((Position { row, col }, style(model).cloned()));
                 }
             }
         }
-        self.put_table(edit, sheet, &table)?;
         self.put_contents(edit, sheet, formulas)?;
         self.put_looks(edit, sheet, looks)
     }

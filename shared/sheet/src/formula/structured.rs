@@ -178,7 +178,7 @@ impl Structured<'_> {
                 // One name needs no brackets of its own, and may begin with a space.
                 items.extend(
                     (items.is_empty() || !rest.is_empty())
-                        .then(|| if items.is_empty() { at } else { start }..self.inside.len()),
+                        .then_some(if items.is_empty() { at } else { start }..self.inside.len()),
                 );
                 break;
             };

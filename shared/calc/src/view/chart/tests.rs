@@ -27,7 +27,7 @@ fn charted(rows: &[&str]) -> SheetDocument {
 
 fn change(document: &mut SheetDocument, change: ChartChange) {
     let id = document.workbook().sheet(FIRST_SHEET).unwrap().charts().next().unwrap().0.to_owned();
-    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, change))).unwrap();
+    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
 }
 
 fn plot(document: &SheetDocument) -> Result<Plot, Unfit> {
