@@ -142,14 +142,19 @@ fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() 
     let made = through_us("theirs.xlsx", "ours.xlsx");
     assert_eq!(
         made["not_kept"],
-        json!({ "charts": 2, "chart_details": 1, "rule_details": 1, "conditional_formats": 1, "input_rules": 1 }),
+        json!({ "chart_details": 3, "rule_details": 1, "input_rules": 1 }),
         "{made}"
     );
     fs::create_dir(file("office")).unwrap();
     office::convert("xlsx", &[&file("ours.xlsx")], &file("office"));
     through_us("office/ours.xlsx", "again.xlsx");
-    let kept = "bar Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
+    let kept = "bar clustered Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
                 numbers from minMax\n\
+                col stacked Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                line standard Sales & more Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                A2:A3 None A2=($D$1) FFFFC7CE\n\
                 B2:C3 greaterThanOrEqual 9 FFFFC7CE\n\
                 D2:D3 \"open,paid\"\n";
     for name in ["ours.xlsx", "office/ours.xlsx", "again.xlsx"] {

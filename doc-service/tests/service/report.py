@@ -27,18 +27,18 @@ if command == "write":
     chart("F2", [1, 2], type="bar")
     sheet.conditional_format("B2:C3", {"type": "cell", "criteria": ">=", "value": 9, "format": red})
     sheet.data_validation("D2:D3", {"validate": "list", "source": ["open", "paid"], "input_message": "Choose"})
-    # A document cannot keep these.
     chart("F20", [1, 2], type="column", subtype="stacked")
     chart("F40", [2], type="line")
     sheet.conditional_format("A2:A3", {"type": "cell", "criteria": "==", "value": "$D$1", "format": red})
+    # A document cannot keep this.
     sheet.data_validation("E2:E3", {"validate": "list", "source": "=A2:B2"})
     book.close()
 else:
     sheet = openpyxl.load_workbook(file).active
     for chart in sheet._charts:
-        print(chart.type, chart.title.tx.rich.p[0].r[0].t, *(one.val.numRef.f for one in chart.series))
+        print(getattr(chart, "type", "line"), chart.grouping, chart.title.tx.rich.p[0].r[0].t, *(one.val.numRef.f for one in chart.series))
         print("numbers from", chart.y_axis.scaling.orientation)
-    for group in sheet.conditional_formatting:
+    for group in sorted(sheet.conditional_formatting, key=lambda group: str(group.sqref)):
         for rule in group.rules:
             print(group.sqref, rule.operator, *rule.formula, rule.dxf.fill.bgColor.rgb)
     for rule in sheet.data_validations.dataValidation:

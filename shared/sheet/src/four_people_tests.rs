@@ -32,7 +32,7 @@ const SHEETS: usize = 4;
 enum Act {
     Does(Action),
     RemoveRule(Index),
-    ChangeChart(Index, ChartChange),
+    ChangeChart(Index, Box<ChartChange>),
     DeleteChart(Index),
     /// Leaves out some of the rows below the first one of a range.
     Filter(CellRange, Vec<bool>),
@@ -202,7 +202,7 @@ fn act() -> impl Strategy<Value = Act> {
         30 => on_cells().prop_map(Act::Does),
         20 => on_lines().prop_map(Act::Does),
         1 => index().prop_map(Act::RemoveRule),
-        1 => (index(), chart).prop_map(|(which, change)| Act::ChangeChart(which, change)),
+        1 => (index(), chart).prop_map(|(which, change)| Act::ChangeChart(which, Box::new(change))),
         1 => index().prop_map(Act::DeleteChart),
         3 => (cells(), prop::collection::vec(any::<bool>(), 0..5))
             .prop_map(|(cells, hidden)| Act::Filter(cells, hidden)),
@@ -248,7 +248,7 @@ fn perform(document: &mut SheetDocument, sheet: Index, act: &Act) -> Result<Edit
             match (nth(here.charts().map(|(id, _)| id), *which), act) {
                 (None, _) => return Ok(Edit::default()),
                 (Some(chart), Act::ChangeChart(_, change)) => {
-                    Action::Chart(ChartAction::Change(chart, Box::new(change.clone())))
+                    Action::Chart(ChartAction::Change(chart, change.clone()))
                 }
                 (Some(chart), _) => Action::Chart(ChartAction::Delete(chart)),
             }
