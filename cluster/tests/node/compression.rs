@@ -55,7 +55,8 @@ fn long_values_take_less_memory_also_after_a_start_and_a_replica_may_differ() {
     let (mut client, long) = (server.connect(), "flight ".repeat(10_000));
     client.call_all(&[["SET", "base", &long], ["SET", "short", &long[..199]]]);
     assert!(usage(&mut client, "base") < 1_000 && usage(&mut client, "short") > 199);
-    assert!(server.number("memory", "used_memory") < 2_000);
+    // `used_memory` also counts what the log has not written yet.
+    assert!(server.number("memory", "used_memory_dataset") < 2_000);
     wait::until("the replica has it", || replica.connect().call(&["GET", "base"]).text == long.as_bytes());
     assert!(usage(&mut replica.connect(), "base") >= long.len());
 
