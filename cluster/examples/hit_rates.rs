@@ -7,10 +7,10 @@
 
 use std::time::{Duration, Instant};
 
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Node, TempFolder, Wire};
 use shared::resp::write;
-use shared::rt::rng::Rng;
-use shared::testing::node::Program;
-use shared::testing::{Node, TempFolder, Wire};
 
 /// Keys that the client reads, and keys that fit.
 const KEYS: usize = 100_000;

@@ -13,7 +13,7 @@ mod failover;
 use std::collections::BTreeMap;
 
 use failover::{LONG_STALL, Queue, SHORT_STALL};
-use shared::testing::node::Program;
+use rustidocs_runtime::testing::node::Program;
 
 fn main() {
     let rounds: usize =

@@ -1,8 +1,8 @@
 //! Nodes that keys are sent to, and open connections to them.
 
 use parking_lot::Mutex;
-use shared::client::connection::Connection;
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::client::connection::Connection;
+use rustidocs_runtime::time::{Duration, Instant};
 
 /// Time until an unused connection is closed.
 const IDLE_MAX: Duration = Duration::from_secs(10);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use persistence::{Remedy, Repaired};
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 /// The output of `--help`.
 pub const USAGE: &str = "\

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
-use shared::rt::net::TcpStream;
-use shared::rt::tls::pem::{Authorities, BadPem, Identity};
-use shared::rt::tls::{ClientCertificates, ClientTls, ServerNames, ServerTls};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::tls::pem::{Authorities, BadPem, Identity};
+use rustidocs_runtime::tls::{ClientCertificates, ClientTls, ServerNames, ServerTls};
 
 use crate::config::Config;
 use crate::config::tls::{AuthClients, IdentityFiles, TlsConfig};

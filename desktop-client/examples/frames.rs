@@ -151,7 +151,8 @@ fn filled_sheet() -> Bytes {
 }
 
 fn open(app: &adw::Application) {
-    let snapshot = long_text::typed(EDITS);
+    let mut rng = rustidocs_runtime::rng::Rng::from_seed(7);
+    let snapshot = long_text::typed(EDITS, |bound| rng.below(bound));
     let (session, handle) = document(Kind::Text);
     let window = window(app, &gtk::Box::new(gtk::Orientation::Vertical, 0));
     let clock = window.frame_clock().expect("a frame clock");

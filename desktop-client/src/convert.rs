@@ -1,7 +1,7 @@
 //! `rustidocs convert`: makes a spreadsheet file from another one, without a server or a window.
 
 use rustidocs_files::{self as file, Format, Options};
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 /// Converts a file, and prints what was not kept.
 ///

@@ -13,12 +13,12 @@ use std::sync::mpsc;
 use std::thread;
 
 use rustidocs_document::TextDocument;
+use rustidocs_runtime::testing::service::Service;
+use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::{Cluster, wait};
+use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::names::DocumentId;
 use shared::protocol::Message;
-use shared::rt::time::{Duration, Instant, now_ms};
-use shared::testing::service::Service;
-use shared::testing::wire::Wire;
-use shared::testing::{Cluster, wait};
 
 use self::blocking::{Gone, Socket};
 

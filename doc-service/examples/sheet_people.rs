@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use futures_util::{SinkExt, StreamExt};
 use parking_lot::Mutex;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::testing::{Cluster, Service};
+use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use serde_json::{Value, json};
-use shared::rt::net::TcpStream;
-use shared::rt::time::{Duration, Instant, sleep_until};
-use shared::testing::{Cluster, Service};
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 

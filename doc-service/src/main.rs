@@ -4,8 +4,10 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use doc_service::auth::command;
+use doc_service::cli::{admin, backup};
 use doc_service::config::{Flags, Settings, Task};
-use doc_service::{admin, backup, log, start};
+use doc_service::runtime::log;
+use doc_service::start;
 
 #[cfg(feature = "jemalloc")]
 #[global_allocator]

@@ -5,35 +5,35 @@ use std::sync::Arc;
 
 use rustidocs_document::people::member::Action;
 use rustidocs_document::{DocumentOptions, Kind};
-use shared::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::time::{Instant, now_ms};
+use rustidocs_runtime::{rng, task};
 use shared::limits::{FILES_HELD_MAX, PERSON_FILES_HELD_MAX, SIGN_INS_MAX};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
-use shared::rt::time::{Instant, now_ms};
-use shared::rt::{rng, task};
 use tokio::sync::Semaphore;
 
-use crate::announce;
 use crate::auth::members::Team;
 use crate::auth::sign_in::OidcSettings;
 use crate::auth::{Auth, Claims, Keys, Place, Places};
-use crate::beat::Beat;
-use crate::catalog::{Catalog, CatalogError, Found, Meta};
-use crate::comments::Comments;
 use crate::config::Settings;
-use crate::directory::Directory;
-use crate::export::{self, ExportError, Format, Turns};
-use crate::fetch::Failure;
-use crate::finding::Finder;
-use crate::health::Health;
-use crate::history::History;
-use crate::history::erasing::REVOKED;
-use crate::history::store::Store;
-use crate::log::StrangerLog;
-use crate::memory::Memory;
-use crate::metrics::Metrics;
 use crate::room::Context;
-use crate::save::foreign;
-use crate::save::load::{self, EncodedDocument};
+use crate::room::registry::Directory;
+use crate::room::save::foreign;
+use crate::room::save::load::{self, EncodedDocument};
+use crate::runtime::announce;
+use crate::runtime::fetch::Failure;
+use crate::runtime::health::Health;
+use crate::runtime::log::StrangerLog;
+use crate::runtime::metrics::Metrics;
+use crate::runtime::ticker::Beat;
+use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
+use crate::store::comments::Comments;
+use crate::store::export::{self, ExportError, Format, Turns};
+use crate::store::history::History;
+use crate::store::history::erasing::REVOKED;
+use crate::store::history::store::Store;
+use crate::store::memory::Memory;
+use crate::store::search::Finder;
 
 /// State that all endpoints share.
 #[derive(Debug)]

@@ -6,26 +6,27 @@ use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 
+use rustidocs_runtime::SIMULATED;
+use rustidocs_runtime::client::{Client, ClientError};
+use rustidocs_runtime::net::TcpListener;
+use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_runtime::tls::pem::BadPem;
 use rustix::process::{Resource, getrlimit, setrlimit};
-use shared::client::{Client, ClientError};
-use shared::rt::SIMULATED;
-use shared::rt::net::TcpListener;
-use shared::rt::time::{Duration, timeout};
-use shared::rt::tls::pem::BadPem;
 
+use crate::api::sockets::admission::{Budget, OPEN_FILES_NEEDED};
+use crate::api::sockets::certificate::Certificate;
+use crate::api::sockets::listener;
+use crate::api::{control, http};
 use crate::auth::{BadKey, Keys, first_link};
+use crate::cli::{admin, backup};
 use crate::config::Settings;
-use crate::fetch::Failure;
-use crate::gateway::admission::{Budget, OPEN_FILES_NEEDED};
-use crate::gateway::certificate::Certificate;
-use crate::gateway::listener;
-use crate::health::{Health, HealthProblem};
-use crate::history::store::Store;
 use crate::local_node::machine::Machine;
 use crate::local_node::{LocalNode, LocalNodeError};
-use crate::program::Programs;
+use crate::replica::calls::Programs;
+use crate::runtime::fetch::Failure;
+use crate::runtime::health::{Health, HealthProblem};
 use crate::service::Service;
-use crate::{admin, backup, control, http};
+use crate::store::history::store::Store;
 
 /// Time that the last edits have to be saved, after the rooms have closed.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);

@@ -14,9 +14,9 @@
 use std::hint::black_box;
 
 use persistence::{Config, Store};
-use shared::rt::fs;
-use shared::rt::rng::Rng;
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::slot::Slot;
 
 fn main() {

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::Path;
 
-use shared::rt::fs::{self, File};
+use rustidocs_runtime::fs::{self, File};
 
 use crate::error::{Doing, Error};
 

@@ -7,8 +7,8 @@
 //! the offset at which it begins in each range. Two logs hold the same bytes up to the point where the first
 //! of them left the last stretch that both know.
 
+use rustidocs_runtime::rng;
 use shared::limits::{HISTORY_STRETCHES_MAX, RANGES};
-use shared::rt::rng;
 
 use crate::layout::canonical;
 

@@ -11,7 +11,7 @@
 //! use persistence::{Config, Store};
 //! use shared::slot::Slot;
 //!
-//! let folder = shared::testing::TempFolder::new("example");
+//! let folder = rustidocs_runtime::testing::TempFolder::new("example");
 //! let (store, _recovered) = Store::open(&Config::new(folder.path()), &())?;
 //! store.start()?;
 //! store.append(Slot::of_key(b"notes"), |record| record.extend(b"any bytes"))?;

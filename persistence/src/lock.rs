@@ -2,7 +2,7 @@
 
 use std::io::{Seek, Write};
 
-use shared::rt::fs::{self, File, OpenOptions, TryLockError};
+use rustidocs_runtime::fs::{self, File, OpenOptions, TryLockError};
 
 use crate::error::{Doing, Error};
 use crate::layout::Layout;

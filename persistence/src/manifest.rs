@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
+use rustidocs_runtime::fs::{self, File};
 use shared::limits::RANGES;
-use shared::rt::fs::{self, File};
 
 use crate::disk;
 use crate::error::{Doing, Error};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::log::LogFile;
 use crate::log::pending::Pending;

@@ -3,7 +3,7 @@
 use std::io::{BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-use shared::rt::fs::File;
+use rustidocs_runtime::fs::File;
 
 use crate::error::{Doing, Error};
 use crate::header::HEADER_BYTES;

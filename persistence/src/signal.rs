@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use parking_lot::{Condvar, Mutex};
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
 /// The urgency of the work for a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

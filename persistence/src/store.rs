@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::RANGES;
-use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 
 use crate::base::new::RewriteReport;

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use rustidocs_runtime::rng;
 use shared::node_id::{NodeId, NotANodeId};
-use shared::rt::rng;
 
 /// 160 random bits, drawn when the store is made, and written like the name of a node. If somebody deletes
 /// the folder and starts anew, the store gets a new name, although the node keeps its old one.

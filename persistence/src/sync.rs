@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use shared::limits::{FSYNC_INTERVAL_MS, JOURNAL_RECORD_BYTES_MAX};
-use shared::rt;
-use shared::rt::time::{Duration, Instant};
+
+use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::config::Fsync;
 use crate::error::Error;
@@ -214,7 +214,7 @@ impl Syncer {
 
     /// Makes files durable, several at the same time if there is more than one.
     fn sync_all(&mut self, logs: &[Arc<LogFile>]) -> Result<(), Error> {
-        if logs.len() <= 1 || rt::SIMULATED {
+        if logs.len() <= 1 || rustidocs_runtime::SIMULATED {
             return logs.iter().try_for_each(|log| log.sync());
         }
         if self.threads.is_none() {
@@ -253,8 +253,8 @@ impl Core {
 
 #[cfg(all(test, not(feature = "sim")))]
 mod tests {
+    use rustidocs_runtime::testing::TempFolder;
     use shared::slot::Slot;
-    use shared::testing::TempFolder;
 
     use super::*;
     use crate::signal::Urgency;

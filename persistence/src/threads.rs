@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 use std::thread::{Builder, JoinHandle};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::WRITE_DELAY_MS;
-use shared::rt::time::{Duration, Instant};
 
 use crate::error::{Doing, Error};
 use crate::log::writer::Writer;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::sim::Host;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, Instant, timeout, timeout_at};
 use shared::limits::WRITE_DELAY_MS;
-use shared::rt::sim::Host;
-use shared::rt::task;
-use shared::rt::time::{Duration, Instant, timeout, timeout_at};
 
 use crate::error::Error;
 use crate::log::writer::Writer;

@@ -23,12 +23,7 @@
 //! - [`messages`]: marks of the texts that are translated.
 //! - [`resp`]: the protocol between clients and nodes.
 //! - [`protocol`]: the messages of a document's channel: y-protocols, byte for byte, and *saved*.
-//! - [`client`] (feature `client`): the client of a cluster and of its documents.
-//! - [`rt`] (feature `rt`): the only access to sockets, files, clocks and random numbers.
-//! - [`testing`] (feature `testing`): real servers for tests.
 
-#[cfg(feature = "client")]
-pub mod client;
 pub mod epoch;
 pub mod limits;
 pub mod messages;
@@ -37,9 +32,5 @@ pub mod node_id;
 pub mod offset;
 pub mod protocol;
 pub mod resp;
-#[cfg(feature = "rt")]
-pub mod rt;
 pub mod slot;
 pub mod slot_set;
-#[cfg(feature = "testing")]
-pub mod testing;

@@ -457,11 +457,11 @@ pub const TLS_FILES_LOOK_MS: u64 = 5_000;
 pub const WRITEBACK_BYTES: u64 = 1024 * 1024;
 
 /// First length of a store's journal, bytes. It has room for a few dozen group commits.
-pub const JOURNAL_BYTES_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { 256 * 1024 };
+pub const JOURNAL_BYTES_MIN: usize = 256 * 1024;
 
 /// Greatest length of a store's journal, bytes. A full journal makes all waiting callers wait for an fsync of
-/// every log. In the simulation it is shorter, so that it becomes full.
-pub const JOURNAL_BYTES_MAX: usize = if cfg!(feature = "sim") { 4 } else { 256 } * JOURNAL_BYTES_MIN;
+/// every log.
+pub const JOURNAL_BYTES_MAX: usize = 256 * JOURNAL_BYTES_MIN;
 
 /// Factor by which a store's journal grows when it is half full, up to [`JOURNAL_BYTES_MAX`].
 pub const JOURNAL_GROWTH: usize = 4;

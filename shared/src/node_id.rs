@@ -11,7 +11,7 @@ impl NodeId {
     /// Length of the binary form, bytes.
     pub const BYTES: usize = 20;
 
-    /// The id with these bits. A new node takes them from `rt::rng`.
+    /// The id with these bits. A new node takes them from `rustidocs_runtime::rng`.
     pub fn from_bytes(bytes: [u8; NodeId::BYTES]) -> NodeId {
         NodeId(bytes)
     }

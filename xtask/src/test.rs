@@ -9,7 +9,7 @@ use crate::child::{Service, finish};
 use crate::repository::{built, root};
 use crate::{Outcome, build, openapi, package, programs, redis_suite, setup, sim, translations, web};
 
-/// Makes random tests try more cases than they do every day: [`shared::testing::cases`].
+/// Makes random tests try more cases than they do every day: [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
 
 /// Number of tests that run at the same time on each processor. Many tests start servers and wait for them.
@@ -20,15 +20,15 @@ const TESTS_PER_CORE: usize = 2;
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
 /// The tests of the service whose outcome depends on the server, and those of commands that Redis 7.0 lacks.
-const ON_OTHER_SERVERS: &str = "binary(node) & test(/^(client_filters|compatibility)::/) \
-    | binary(node) & test(/^(following_redis|from_redis|rdb_payloads)::/) \
-    | binary(node) & test(/^(consumer_groups::(replies|the_append)|hyperloglogs::bytes)/) \
-    | binary(node) & test(/^(conditions|field_expiry)::replies/) | binary(service) \
-    & test(/^(away|control|disk|foreign|health|http|lease|race|rights|saving|two_services|yjs)::/)";
+const ON_OTHER_SERVERS: &str = "binary(node) & test(/::(client_filters|compatibility)::/) \
+    | binary(node) & test(/^interop::(following_redis|from_redis|rdb_payloads)::/) \
+    | binary(node) & test(/^commands::(consumer_groups::(replies|the_append)|hyperloglogs::bytes)/) \
+    | binary(node) & test(/^commands::(conditions|field_expiry)::replies/) | binary(service) \
+    & test(/::(outage|control|disk|foreign|health|http|lease|race|permissions|saving|two_services|yjs)::/)";
 
 /// The version of SeaweedFS, and the tests that run on its S3.
 const SEAWEEDFS: &str = "4.18";
-const ON_S3: &str = "binary(service) & test(/^(versions|backup)::/)";
+const ON_S3: &str = "binary(service) & test(/::(versions|backup)::/)";
 
 /// Installs everything that tests need. Then runs all tests, the models, and the first seeds of the
 /// simulation. With arguments it runs only the tests of a crate (`-p NAME`), or those that match.

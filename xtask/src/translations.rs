@@ -25,7 +25,7 @@ const CODE: [&str; 7] = [
     "shared/files/src",
     "shared/markdown/src",
     "shared/sheet/src",
-    "shared/src/rt/tls",
+    "shared/runtime/src/tls",
 ];
 
 /// The calls that mark a message in the code. `true` means that the call has a plural as its second text.
@@ -42,7 +42,7 @@ const MARKS: [(&str, bool); 6] = [
 const ERROR: &str = "#[error(";
 
 /// Each line begins with the name of a colour.
-const PALETTE: &str = "shared/sheet/src/palette.tsv";
+const PALETTE: &str = "shared/sheet/src/style/palette.tsv";
 
 const SHORTCUTS: &str = "desktop-client/src/ui/shortcuts.ui";
 

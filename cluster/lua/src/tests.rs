@@ -147,9 +147,9 @@ fn only_the_named_globals_exist() {
 
 #[test]
 fn any_arguments_give_a_reply_or_an_error() {
-    let seed = shared::rt::rng::random_u64();
+    let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
-    let mut rng = shared::rt::rng::Rng::from_seed(seed);
+    let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
     let signs = b"\n\n{}[]\":,%-+*.()^$019abcdisfu\\<> \x91\xa1\xc0\xff";
     let mut input = |script| {
         let length = rng.below(10);

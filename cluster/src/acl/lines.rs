@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 use super::error::RuleError;
 use super::user::{Grammar, User};
@@ -72,7 +72,7 @@ pub fn read(path: &Path, grammar: Grammar<'_>) -> Result<UserTable, String> {
 /// Those of the disk.
 pub fn write(path: &Path, table: &UserTable) -> std::io::Result<()> {
     let text: Vec<u8> = table.values().flat_map(|user| user.line().into_iter().chain([b'\n'])).collect();
-    let new = path.with_extension(format!("new-{:016x}", shared::rt::rng::random_u64()));
+    let new = path.with_extension(format!("new-{:016x}", rustidocs_runtime::rng::random_u64()));
     let written = fs::create_private(&new, &text).and_then(|()| fs::rename(&new, path));
     if written.is_err() {
         // It may not exist.

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::{Mutex, RwLock};
+use rustidocs_runtime::fs::{File, OpenOptions, TryLockError};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::rng::{self, Rng};
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::INTEREST_KEPT_MS_MAX;
 use shared::node_id::NodeId;
-use shared::rt::fs::{File, OpenOptions, TryLockError};
-use shared::rt::net::TcpStream;
-use shared::rt::rng::{self, Rng};
-use shared::rt::time::{self, Duration};
 use tokio::sync::Notify;
 
 use super::connection::IDLE_TIMEOUTS;

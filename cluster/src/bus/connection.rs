@@ -4,9 +4,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use rustidocs_runtime::net::{ReadHalf, TcpStream, WriteHalf};
+use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
-use shared::rt::net::{ReadHalf, TcpStream, WriteHalf};
-use shared::rt::time::{self, Duration};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::bus::Bus;

@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::BytesMut;
+use rustidocs_runtime::net::TcpListener;
+use rustidocs_runtime::task::JoinSet;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::BUS_LINKS_MAX;
-use shared::rt::net::TcpListener;
-use shared::rt::task::JoinSet;
-use shared::rt::time::{self, Duration, Instant};
 
 use super::bus::{Bus, ended};
 use super::links::Link;

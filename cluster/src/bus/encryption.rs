@@ -10,9 +10,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::{BUS_HANDSHAKES_MAX, BUS_LINKS_MAX};
-use shared::rt::net::TcpStream;
-use shared::rt::time::{self, Duration};
 use tokio::sync::Semaphore;
 
 use crate::tls::Tls;
@@ -98,8 +98,8 @@ mod tests {
     use std::future::poll_fn;
     use std::task::Poll;
 
-    use shared::rt::net::TcpListener;
-    use shared::testing::{Certificates, TempFolder};
+    use rustidocs_runtime::net::TcpListener;
+    use rustidocs_runtime::testing::{Certificates, TempFolder};
 
     use super::*;
     use crate::config::{Config, Settings};

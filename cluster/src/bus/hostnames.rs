@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::future::{join_all, select_ok};
+use rustidocs_runtime::net;
+use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
-use shared::rt::net;
-use shared::rt::time::{self, Duration};
 
 use super::bus::Bus;
 use crate::topology::{Address, Hostname};

@@ -7,7 +7,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use shared::rt::time::{self, Duration};
+use rustidocs_runtime::time::{self, Duration};
 use tokio::sync::{Notify, watch};
 
 use crate::topology::nodes_conf::file::NodesConf;
@@ -63,8 +63,8 @@ impl UnsyncedChanges {
 
 #[cfg(test)]
 mod tests {
+    use rustidocs_runtime::testing::{TempFolder, Wire, wait};
     use shared::slot::Slot;
-    use shared::testing::{TempFolder, Wire, wait};
 
     use super::*;
     use crate::bus::Bus;

@@ -1,6 +1,6 @@
 //! The time and the settings that depend on it, as a command sees them.
 
-use shared::rt::rng::Rng;
+use rustidocs_runtime::rng::Rng;
 
 use crate::config::Config;
 use crate::config::notify::Classes;

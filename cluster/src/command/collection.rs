@@ -4,8 +4,8 @@
 use super::{Args, CommandError, Reply};
 use crate::glob;
 use crate::keyspace::value::packed::Packed;
+use rustidocs_runtime::rng::Rng;
 use shared::limits::{COLLECTION_ENTRIES_MAX, RANDOM_MEMBERS_MAX};
-use shared::rt::rng::Rng;
 use std::cell::RefCell;
 use std::ops::Range;
 

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use persistence::Appended;
+use rustidocs_runtime::rng::Rng;
 use shared::resp::write;
-use shared::rt::rng::Rng;
 use shared::slot::Slot;
 
 use super::Request;

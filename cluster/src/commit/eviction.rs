@@ -6,9 +6,9 @@
 //! SIEVE takes no samples. Each partition has a queue with a hand of its own. A partition is drawn by the
 //! keys ahead of its hand, so all hands reach their ends together, like the one hand of a single queue.
 
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::time::Instant;
 use shared::limits::PARTITIONS;
-use shared::rt::rng::Rng;
-use shared::rt::time::Instant;
 use shared::slot::Slot;
 
 use crate::command::pending_effects::PendingEffects;

@@ -4,9 +4,9 @@
 //! The commands have run there already, and must have the same outcome here. So no key expires for them: the
 //! source sends every removal. A command that fails here is an error of the whole import.
 
+use rustidocs_runtime::time;
 use shared::limits::QUERY_BUFFER_BYTES_MAX;
 use shared::resp::Protocol;
-use shared::rt::time;
 use shared::slot::Slot;
 
 use super::route::Route;

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use rustidocs_runtime::fs;
 use shared::resp::inline;
-use shared::rt::fs;
 
 use super::settings::Settings;
 

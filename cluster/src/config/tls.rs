@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use shared::rt::tls::Versions;
+use rustidocs_runtime::tls::Versions;
 
 use super::settings::Settings;
 

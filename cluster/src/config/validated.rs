@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use shared::rt::time::Duration;
+use rustidocs_runtime::time::Duration;
 
 use super::consistency::Consistency;
 use super::notify::Classes;

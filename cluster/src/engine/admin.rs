@@ -3,10 +3,10 @@
 
 use std::net::IpAddr;
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::limits::EPOCH_MAX;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 

@@ -1,8 +1,8 @@
 //! Handshakes: a new node is first known under a random name. Its true name comes with its first pong.
 
+use rustidocs_runtime::rng::Rng;
 use shared::limits::CLUSTER_NODES_MAX;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::engine::Engine;
 use super::event::LinkId;

@@ -1,7 +1,7 @@
 //! Heartbeats: pings, pongs and meets, with facts about the sender and rumors about a few other nodes.
 
+use rustidocs_runtime::rng::Rng;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::engine::Engine;
 use super::message::{Heartbeat, Rumor, RumoredHealth};

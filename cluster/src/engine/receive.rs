@@ -2,9 +2,9 @@
 
 use std::net::IpAddr;
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::effect::Effect;
 use super::engine::Engine;

@@ -1,8 +1,8 @@
 //! Periodic work: opens links, pings silent peers, and suspects those that do not answer.
 
+use rustidocs_runtime::rng::Rng;
 use shared::limits::TLS_HANDSHAKE_MS_MAX;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::engine::Engine;
 use super::event::LinkId;

@@ -1,7 +1,7 @@
 //! The access clock of a key, 24 bits. For LRU it is the second of the last use. For LFU it is a minute and a
 //! logarithmic counter.
 
-use shared::rt::rng::Rng;
+use rustidocs_runtime::rng::Rng;
 
 /// Mask of the clock's bits.
 const MASK: u32 = 0x00FF_FFFF;

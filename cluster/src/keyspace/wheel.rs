@@ -146,8 +146,8 @@ impl Wheel {
 
 #[cfg(test)]
 mod tests {
-    use shared::rt::rng::Rng;
-    use shared::testing::cases;
+    use rustidocs_runtime::rng::Rng;
+    use rustidocs_runtime::testing::cases;
 
     use super::*;
 

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 use persistence::{Appended, Fsync, Generation, Rewriting, Store};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::RANGES;
-use shared::rt::time::{self, Duration, Instant};
 use shared::slot::Slot;
 
 use self::replay::{KeyspaceReplay, write_base_entry};
@@ -95,7 +95,7 @@ impl Log {
     #[inline]
     pub fn append(&self, slot: Slot, effects: &[u8]) -> Result<Option<Appended>, CommandError> {
         #[cfg(feature = "sim")]
-        if shared::rt::sim::strikes("answer-before-append") {
+        if rustidocs_runtime::sim::strikes("answer-before-append") {
             return Ok(self.append_later(slot, effects));
         }
         match &self.store {
@@ -127,7 +127,7 @@ impl Log {
     fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<Appended> {
         let (store, effects) = (self.store.clone()?, effects.to_owned());
         let generation = store.generation();
-        shared::rt::task::spawn(async move {
+        rustidocs_runtime::task::spawn(async move {
             time::sleep(Duration::from_millis(20)).await;
             let _late = store.append(slot, |buffer| buffer.extend_from_slice(&effects));
         });

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use shared::client::Address;
+use rustidocs_runtime::client::Address;
 use shared::limits::MACHINE_NODES;
 
 use crate::config::{Settings, directives};

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{LEAVING_PRIORITY, LEFT_FILE, MACHINE_NODES, SLOTS};
 use shared::node_id::NodeId;
-use shared::rt::fs;
-use shared::rt::time::{self, Duration, Instant};
 use shared::slot_set::SlotSet;
 
 use super::plan::{self, Peer, Step};

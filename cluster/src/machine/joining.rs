@@ -2,10 +2,10 @@
 
 use std::net::IpAddr;
 
-use shared::client::Address;
+use rustidocs_runtime::client::Address;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::{MACHINE_NODES, SLOTS};
-use shared::rt::net::TcpStream;
-use shared::rt::time::{self, Duration};
 
 use super::{Arguments, OwnNode};
 use crate::topology::{Member, Topology};

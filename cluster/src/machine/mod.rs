@@ -20,7 +20,7 @@ pub mod plan;
 
 use std::sync::Arc;
 
-use shared::client::{Address, ClientConfig};
+use rustidocs_runtime::client::{Address, ClientConfig};
 use shared::resp::Value;
 
 use crate::bus::Bus;

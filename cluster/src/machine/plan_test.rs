@@ -1,8 +1,8 @@
 //! Tests of the plan, on a model of the cluster that takes every step at once.
 
 use proptest::prelude::*;
+use rustidocs_runtime::rng::Rng;
 use shared::limits::SLOTS;
-use shared::rt::rng::Rng;
 use shared::slot::Slot;
 
 use super::*;
@@ -186,7 +186,7 @@ fn only_the_share_of_a_machine_that_leaves_moves() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(shared::testing::cases(12, 1_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(12, 1_000)))]
 
     #[test]
     fn whatever_happens_and_however_fast_the_cluster_ends_arranged(

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use dashmap::DashMap;
 use parking_lot::Mutex;
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 use tokio::sync::{oneshot, watch};
 
 use super::traffic::{ClientTraffic, Traffic};
@@ -217,7 +217,7 @@ impl Clients {
     /// Removes a client.
     pub fn remove(&self, id: u64) {
         #[cfg(feature = "sim")]
-        if shared::rt::sim::strikes("client-not-forgotten") {
+        if rustidocs_runtime::sim::strikes("client-not-forgotten") {
             return;
         }
         let mut gone = self.gone.lock();

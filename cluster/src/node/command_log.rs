@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use parking_lot::Mutex;
-use shared::rt::time;
+use rustidocs_runtime::time;
 
 use super::clients::Client;
 use super::redaction;

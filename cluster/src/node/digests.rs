@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::RANGES;
-use shared::rt::time::{Duration, Instant};
 
 /// Shortest time between two repairs of the same range.
 const REPAIR_EVERY: Duration = Duration::from_secs(60);

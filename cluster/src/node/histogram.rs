@@ -5,7 +5,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use shared::rt::time::Duration;
+use rustidocs_runtime::time::Duration;
 
 /// Upper bounds of the buckets, microseconds. One more bucket has all longer durations.
 const BOUNDS_US: [u64; 14] =

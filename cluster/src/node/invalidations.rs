@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::rng;
 use shared::limits::INVALIDATIONS_MAX;
-use shared::rt::rng;
 use tokio::sync::Notify;
 
 use crate::keyspace::database::Database;

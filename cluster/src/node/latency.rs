@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use shared::rt::time::{self, Duration};
+use rustidocs_runtime::time::{self, Duration};
 
 use crate::config::Config;
 

@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time;
 use shared::node_id::NodeId;
-use shared::rt::time;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{SLOTS, TRANSFERS_MAX, TRANSFERS_SHOWN_MAX};
 use shared::node_id::NodeId;
-use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};

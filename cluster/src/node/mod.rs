@@ -38,7 +38,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
-use shared::rt::tls::pem::BadPem;
+use rustidocs_runtime::tls::pem::BadPem;
 
 use self::clients::Clients;
 use self::command_log::CommandLogs;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::RwLock;
-use shared::rt::time;
+use rustidocs_runtime::time;
 
 use super::clients::Client;
 use crate::keyspace::database::Database;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use persistence::{Generation, Store};
-use shared::rt::time::{self, Instant};
+use rustidocs_runtime::time::{self, Instant};
 use tokio::sync::{oneshot, watch};
 
 use super::sent::Sent;
@@ -123,7 +123,7 @@ impl List {
         };
         let saved = self.waited_for.as_ref().is_some_and(|copies| copies.iter().all(has));
         #[cfg(feature = "sim")]
-        if !saved && self.waited_for.is_some() && shared::rt::sim::strikes("saved-without-the-set") {
+        if !saved && self.waited_for.is_some() && rustidocs_runtime::sim::strikes("saved-without-the-set") {
             return true;
         }
         saved

@@ -204,7 +204,7 @@ impl Replication {
         }
         let since = self.promotions() == promotions;
         #[cfg(feature = "sim")]
-        if !since && shared::rt::sim::strikes("saved-in-a-stale-term") {
+        if !since && rustidocs_runtime::sim::strikes("saved-in-a-stale-term") {
             return true;
         }
         since

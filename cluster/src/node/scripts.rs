@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::RwLock;
 use rustidocs_lua::header::Flags;
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 use tokio::sync::watch;
 
 use crate::command::CommandError;

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use shared::rt::rng;
-use shared::rt::time::Duration;
+use rustidocs_runtime::rng;
+use rustidocs_runtime::time::Duration;
 
 use super::clients::Clients;
 use super::histogram::Histogram;

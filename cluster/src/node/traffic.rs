@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 /// The counters of one connection. Only its own task adds to them, so workers share no cache line for this.
 #[derive(Default)]

@@ -6,8 +6,8 @@ use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use shared::rt;
-use shared::rt::task::{self, Handle, Thread};
+
+use rustidocs_runtime::task::{self, Handle, Thread};
 use tokio::sync::watch;
 
 use super::busy_poll;
@@ -39,7 +39,7 @@ impl Workers {
             Workers { handles: Vec::new(), next: AtomicUsize::new(0), stopping, threads: Mutex::default() };
         for number in 0..count {
             let handle = workers.start_apart(&format!("worker-{number}"))?;
-            if !rt::SIMULATED {
+            if !rustidocs_runtime::SIMULATED {
                 handle.spawn(busy_poll::run());
             }
             workers.handles.push(handle);

@@ -11,9 +11,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use shared::client::connection::Failure;
+use rustidocs_runtime::client::connection::Failure;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::write;
-use shared::rt::time::{Duration, Instant};
 
 use super::dedicated_connection::DedicatedConnection;
 use super::dedicated_request::Done;

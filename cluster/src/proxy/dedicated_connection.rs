@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use shared::client::connection::{Connection, Failure, Replies as _};
+use rustidocs_runtime::client::connection::{Connection, Failure, Replies as _};
+use rustidocs_runtime::time::{self, Instant};
 use shared::limits::PROXY_DEDICATED_MAX;
 use shared::resp::write;
-use shared::rt::time::{self, Instant};
 use tokio::io::AsyncWriteExt;
 
 use super::mode::Mode;

@@ -4,9 +4,9 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use shared::client::connection::{Failure, Request};
+use rustidocs_runtime::client::connection::{Failure, Request};
+use rustidocs_runtime::time::Instant;
 use shared::resp::write;
-use shared::rt::time::Instant;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 

@@ -15,9 +15,9 @@
 //! - [`dedicated_request`]: blocking commands, WATCH and its EXEC. [`dedicated_connection`]: the connection
 //!   that they need for themselves. [`claim`]: WAIT and WAITAOF.
 //! - [`pool`]: all connections of a worker. Its links are those of the cluster client
-//!   (`shared::client::connection`). [`owner`]: the handshake with an owner. [`replies`]: its replies.
-//!   [`redirect_kind`]: the kind of redirect in a reply. [`mode`]: the settings of a session that change its
-//!   replies.
+//!   (`rustidocs_runtime::client::connection`). [`owner`]: the handshake with an owner. [`replies`]: its
+//!   replies. [`redirect_kind`]: the kind of redirect in a reply. [`mode`]: the settings of a session that
+//!   change its replies.
 //! - [`forwarded_session`]: the owner's side: a session whose requests were forwarded.
 
 pub mod batch;
@@ -35,7 +35,7 @@ pub mod split;
 
 use std::sync::atomic::Ordering;
 
-use shared::rt::time::{self, Duration, Instant};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use tokio::sync::watch;
 
 use crate::config::Config;

@@ -4,10 +4,10 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use shared::client::Address;
-use shared::client::connection::{Connection, Connector, Failure};
+use rustidocs_runtime::client::Address;
+use rustidocs_runtime::client::connection::{Connection, Connector, Failure};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::{Protocol, ServerError, Value, write};
-use shared::rt::time::{self, Duration, Instant};
 
 use super::mode::Mode;
 use super::replies::Replies;

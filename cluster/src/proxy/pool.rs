@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use shared::client::backoff::Backoff;
-use shared::client::connection::Link;
+use rustidocs_runtime::client::backoff::Backoff;
+use rustidocs_runtime::client::connection::Link;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{PROXY_DEDICATED_IDLE_MAX, PROXY_LINKS_PER_PEER};
-use shared::rt::time::{Duration, Instant};
 
 use super::dedicated_connection::DedicatedConnection;
 use super::mode::Mode;

@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use shared::client::Address;
-use shared::client::redirect::{self, Refusal};
+use rustidocs_runtime::client::Address;
+use rustidocs_runtime::client::redirect::{self, Refusal};
 use shared::resp::ServerError;
 
 use super::forwarded_session::STUCK;

@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
-use shared::client::Address;
-use shared::client::connection::{self, Connection};
+use rustidocs_runtime::client::Address;
+use rustidocs_runtime::client::connection::{self, Connection};
 
 use super::redirect_kind::RedirectKind;
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
-use shared::client::connection::{Answer, Failure, Request};
+use rustidocs_runtime::client::connection::{Answer, Failure, Request};
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::write;
-use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 

@@ -43,9 +43,9 @@ impl Channel {
         let subscribers = self.subscribers.lock();
         for subscriber in subscribers.values() {
             #[cfg(feature = "sim")]
-            if shared::rt::sim::is_planted("message-not-delivered")
-                && shared::rt::rng::random_u64().is_multiple_of(1_000)
-                && shared::rt::sim::strikes("message-not-delivered")
+            if rustidocs_runtime::sim::is_planted("message-not-delivered")
+                && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
+                && rustidocs_runtime::sim::strikes("message-not-delivered")
             {
                 continue;
             }

@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn changes_and_full_updates_lead_to_the_same_topics() {
-        let mut rng = shared::rt::rng::Rng::from_seed(3);
+        let mut rng = rustidocs_runtime::rng::Rng::from_seed(3);
         let interest = Interest::default();
         let mut often = (None, Topics::default());
         let mut seldom = (None, Topics::default());

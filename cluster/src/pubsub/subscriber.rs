@@ -6,8 +6,8 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use rustidocs_runtime::time;
 use shared::resp::Protocol;
-use shared::rt::time;
 
 use super::limit;
 use super::outbox::Outbox;

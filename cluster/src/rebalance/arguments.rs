@@ -1,6 +1,6 @@
 //! The arguments of `rebalance`.
 
-use shared::client::{ClientConfig, Encryption};
+use rustidocs_runtime::client::{ClientConfig, Encryption};
 
 use crate::config::Settings;
 

@@ -1,7 +1,7 @@
 //! `rustidocs-node --join HOST:PORT`: a new node joins a cluster, and takes its share of the slots.
 
-use shared::rt::net::TcpStream;
-use shared::rt::time::{self, Duration};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{self, Duration};
 
 use super::Arguments;
 use crate::node::Node;

@@ -20,7 +20,7 @@ mod mover;
 pub mod plan;
 pub mod survey;
 
-use shared::rt::time::{self, Duration, Instant};
+use rustidocs_runtime::time::{self, Duration, Instant};
 
 pub use self::arguments::Arguments;
 use self::mover::Mover;

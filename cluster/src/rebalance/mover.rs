@@ -2,9 +2,9 @@
 
 use std::io::{IsTerminal as _, Write as _};
 
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::SLOTS;
 use shared::resp::Value;
-use shared::rt::time::{self, Duration};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::signal;

@@ -76,7 +76,7 @@ pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<Step>, Stri
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use shared::rt::rng::Rng;
+    use rustidocs_runtime::rng::Rng;
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! The primaries of a cluster and their slots, as one node reports them.
 
-use shared::client::Address;
+use rustidocs_runtime::client::Address;
 use shared::node_id::NodeId;
 use shared::resp::Value;
 use shared::slot::Slot;

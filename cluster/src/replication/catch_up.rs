@@ -8,7 +8,7 @@
 //! replica got its data: its log may have another author, or an earlier sync may have been interrupted.
 
 use persistence::Store;
-use shared::rt::task::yield_now;
+use rustidocs_runtime::task::yield_now;
 use shared::slot::Slot;
 
 use super::digests::{BYTES_MAX, KEYS_MAX, Portion, sum};
@@ -78,7 +78,7 @@ pub(super) fn same(
     let partition = keyspace.lock(slot.partition());
     let table = partition.table(slot);
     #[cfg(feature = "sim")]
-    if shared::rt::sim::strikes("slots-taken-for-equal") {
+    if rustidocs_runtime::sim::strikes("slots-taken-for-equal") {
         return Some(store.cut(slot));
     }
     let _globals = keyspace.globals.lock_with(slot);

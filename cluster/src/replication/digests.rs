@@ -17,9 +17,9 @@ use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
 
 use persistence::{Offsets, Store};
+use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::SLOTS;
-use shared::rt::rng::random_u64;
-use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 
 use super::entries;
@@ -284,7 +284,7 @@ impl PendingDigests {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use shared::rt::rng::Rng;
+    use rustidocs_runtime::rng::Rng;
 
     use super::*;
     use crate::keyspace::Keyspace;

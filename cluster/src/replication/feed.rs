@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use persistence::{Backlog, Follower, History, Offsets, Store};
+use rustidocs_runtime::net::{ReadHalf, TcpStream, WriteHalf};
+use rustidocs_runtime::task::yield_now;
+use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::RANGES;
-use shared::rt::net::{ReadHalf, TcpStream, WriteHalf};
-use shared::rt::task::yield_now;
-use shared::rt::time::{Duration, Instant, timeout};
 use shared::slot::Slot;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;

@@ -8,12 +8,12 @@ use std::io;
 
 use bytes::{Buf, BytesMut};
 use persistence::Store;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::ready::READ_BYTES;
+use rustidocs_runtime::task::yield_now;
+use rustidocs_runtime::time::{self, Duration, Instant, timeout};
 use shared::resp::request::{Decoded, decode};
 use shared::resp::write;
-use shared::rt::net::TcpStream;
-use shared::rt::ready::READ_BYTES;
-use shared::rt::task::yield_now;
-use shared::rt::time::{self, Duration, Instant, timeout};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 

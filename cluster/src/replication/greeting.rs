@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use persistence::{Offsets, Store};
+use rustidocs_runtime::net::TcpStream;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
 use shared::resp::reply::ReplyDecoder;
 use shared::resp::{Protocol, Value, write};
-use shared::rt::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::frame::{INCOMPLETE, LINK_VERSION};

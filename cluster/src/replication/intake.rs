@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::{Appended, History, Receive, Replay, RequiredEnds, Store, Unapplied};
+use rustidocs_runtime::time;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
-use shared::rt::time;
 use shared::slot::Slot;
 
 use super::digests::{PendingDigests, PrimaryDigest};
@@ -296,8 +296,8 @@ impl<'i> Intake<'i> {
                 pending.before_effect(node, locks, slot, position);
             }
             #[cfg(feature = "sim")]
-            if shared::rt::sim::is_planted("replica-leaves-out-effects")
-                && shared::rt::rng::random_u64().is_multiple_of(1_000)
+            if rustidocs_runtime::sim::is_planted("replica-leaves-out-effects")
+                && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
             {
                 return Ok(());
             }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use persistence::{Generation, Store};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::ready::{self, READ_BYTES};
+use rustidocs_runtime::task::yield_now;
+use rustidocs_runtime::time::{self, Duration, Instant, timeout};
 use shared::epoch::Epoch;
 use shared::limits::{EPOCH_MAX, TRANSFERS_RECORDED_MAX};
 use shared::node_id::NodeId;
-use shared::rt::net::TcpStream;
-use shared::rt::ready::{self, READ_BYTES};
-use shared::rt::task::yield_now;
-use shared::rt::time::{self, Duration, Instant, timeout};
 use shared::slot_set::SlotSet;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;

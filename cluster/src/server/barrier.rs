@@ -5,8 +5,8 @@
 //! That may take long, so the lease of this node is checked last ([`lease`]).
 
 use persistence::{Appended, Generation};
-use shared::rt::task::yield_now;
-use shared::rt::time::{self, Duration};
+use rustidocs_runtime::task::yield_now;
+use rustidocs_runtime::time::{self, Duration};
 
 use crate::config::Consistency;
 use crate::config::validated::AppendFsync;
@@ -240,7 +240,7 @@ async fn copied(node: &Node, all: bool, promotions: u64) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use persistence::{Config, Store};
-    use shared::testing::TempFolder;
+    use rustidocs_runtime::testing::TempFolder;
 
     use super::*;
 

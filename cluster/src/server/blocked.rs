@@ -2,7 +2,7 @@
 
 use std::pin::Pin;
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 use shared::slot::Slot;
 
 use super::scripting::slow::Slow;

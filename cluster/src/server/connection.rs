@@ -17,12 +17,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
+use rustidocs_runtime::net::{Detached, TcpStream};
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{
     BATCH_REPLY_BYTES_MAX, TLS_HANDSHAKE_MS_MAX, UNAUTHENTICATED_BATCH_REPLY_BYTES_MAX,
     UNAUTHENTICATED_UNSENT_BYTES_MAX, UNSENT_BYTES_MAX,
 };
-use shared::rt::net::{Detached, TcpStream};
-use shared::rt::time::{self, Duration, Instant};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use self::socket::Socket;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::Generation;
+use rustidocs_runtime::time::Instant;
 use shared::resp::request::{Bounds, Decoded, decode_within};
 use shared::resp::write;
 use shared::resp::{Protocol, inline};
-use shared::rt::time::Instant;
 
 use super::access;
 use super::barrier::{Barrier, ReplyDependencies};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use rustidocs_runtime::time::Duration;
 use shared::resp::{Protocol, write};
-use shared::rt::time::Duration;
 use shared::slot::Slot;
 
 use super::access;

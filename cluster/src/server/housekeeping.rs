@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{PARTITIONS, TLS_FILES_LOOK_MS};
-use shared::rt::task;
-use shared::rt::time::{self, Duration, Instant};
 
 use super::{access, invalidation, tracking};
 use crate::command::pending_effects::PendingEffects;

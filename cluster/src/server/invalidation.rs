@@ -7,9 +7,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{INVALIDATION_SLOTS_PER_ROUND, INVALIDATION_STALL_MS_MAX, SLOTS};
 use shared::resp::{Value, write};
-use shared::rt::time::{self, Duration, Instant};
 use shared::slot::Slot;
 
 use super::local_client::{CallError, LocalClient};

@@ -3,9 +3,9 @@
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use shared::rt::net::{self, Detached, TcpListener, TcpStream};
-use shared::rt::time::{self, Duration};
-use shared::rt::unix::UnixListener;
+use rustidocs_runtime::net::{self, Detached, TcpListener, TcpStream};
+use rustidocs_runtime::time::{self, Duration};
+use rustidocs_runtime::unix::UnixListener;
 
 use super::{connection, http};
 use crate::config::Config;

@@ -7,9 +7,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::BytesMut;
+use rustidocs_runtime::{task, time};
 use shared::limits::LOCAL_CLIENT_BUFFER_BYTES;
 use shared::resp::{Protocol, ReplyDecoder, ServerError, Value, write};
-use shared::rt::{task, time};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use super::session::Session;

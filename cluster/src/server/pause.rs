@@ -1,6 +1,6 @@
 //! The commands that CLIENT PAUSE holds back.
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 use super::scripting::eval;
 use super::session::Session;

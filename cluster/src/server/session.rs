@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::Generation;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{PROXY_BATCH_REQUESTS_MAX, TRANSFER_WAIT_MS};
 use shared::resp::Protocol;
-use shared::rt::time::{Duration, Instant};
 use shared::slot::Slot;
 
 use super::command::Found;
@@ -260,7 +260,7 @@ mod tests {
     use std::net::{Ipv4Addr, SocketAddr};
 
     use persistence::{Config, Store};
-    use shared::testing::TempFolder;
+    use rustidocs_runtime::testing::TempFolder;
 
     use super::*;
     use crate::node::clients::Clients;

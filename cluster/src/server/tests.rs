@@ -1,7 +1,7 @@
 //! Tests with a node in this process, and with a command that panics and exists only here.
 
+use rustidocs_runtime::testing::{TempFolder, Wire, wait};
 use shared::slot::Slot;
-use shared::testing::{TempFolder, Wire, wait};
 
 use super::command::{Command, Handler};
 use crate::command::{Args, CommandError, Group, KeyContext, KeySpec, Reply, flag};

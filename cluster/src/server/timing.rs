@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 use super::command::Found;
 use super::session::Session;

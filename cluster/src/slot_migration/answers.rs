@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use shared::rt::time;
+use rustidocs_runtime::time;
 use shared::slot::Slot;
 
 use super::{TOGETHER, wait_moves_known, wait_saved};

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use shared::rt::time::{self, Instant};
+use rustidocs_runtime::time::{self, Instant};
 
 use super::{TOGETHER, wait_moves_known};
 use crate::bus::Bus;

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 
 use bytes::BytesMut;
 use persistence::{Follower, Store};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{Duration, Instant, timeout_at};
 use shared::epoch::Epoch;
 use shared::limits::SLOTS;
-use shared::rt::net::TcpStream;
-use shared::rt::time::{Duration, Instant, timeout_at};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::frame::{ANSWER_BYTES_MAX, Answer, Frame, VERSION};
@@ -289,7 +289,7 @@ impl Export<'_> {
             store.wait_written(store.generation()).await?;
             self.take()?;
             #[cfg(feature = "sim")]
-            if !self.output.is_empty() && shared::rt::sim::strikes("hand-over-loses-a-write") {
+            if !self.output.is_empty() && rustidocs_runtime::sim::strikes("hand-over-loses-a-write") {
                 self.output.clear();
             }
             self.sync(true, deadline).await

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 
 use bytes::BytesMut;
 use persistence::Generation;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{self, Duration, timeout};
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
-use shared::rt::net::TcpStream;
-use shared::rt::time::{self, Duration, timeout};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

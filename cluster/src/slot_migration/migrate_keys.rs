@@ -10,9 +10,9 @@
 
 use std::io;
 
-use shared::client::connection::Connection;
+use rustidocs_runtime::client::connection::Connection;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::{Value, write};
-use shared::rt::time::{self, Duration, Instant};
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 

@@ -23,8 +23,8 @@ pub mod migrate_keys;
 
 use std::sync::Arc;
 
+use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
-use shared::rt::time::{self, Duration};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 

@@ -3,8 +3,8 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::RANGES;
-use shared::rt::time::{Duration, Instant};
 
 use crate::bus::Host;
 use crate::engine::Effect;

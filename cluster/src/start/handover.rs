@@ -1,6 +1,6 @@
 //! The last work of a process that got the signal to end: its primaries hand over to their replicas.
 
-use shared::rt::time::{self, Duration, Instant};
+use rustidocs_runtime::time::{self, Duration, Instant};
 
 use super::RunningNode;
 use crate::engine::Engine;

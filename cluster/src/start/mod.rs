@@ -19,9 +19,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
+use rustidocs_runtime::tls::pem::BadPem;
+use rustidocs_runtime::{fs, rng, time};
 use shared::limits::RANGES;
-use shared::rt::tls::pem::BadPem;
-use shared::rt::{fs, rng, time};
 
 use crate::acl::users::Users;
 use crate::bus::{self, Bus, Ports};

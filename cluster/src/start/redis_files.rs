@@ -9,9 +9,9 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
+use rustidocs_runtime::{fs, time};
 use shared::resp::inline;
 use shared::resp::request::{Decoded, decode};
-use shared::rt::{fs, time};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 

@@ -6,7 +6,7 @@ pub mod logging;
 
 use std::path::Path;
 
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 /// Name, release and architecture of the system.
 pub fn name() -> String {

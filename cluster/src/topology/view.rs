@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::RwLock;
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::{CLUSTER_NODES_MAX, SLOTS};
 use shared::node_id::NodeId;
-use shared::rt::time::{self, Duration};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
@@ -180,7 +180,7 @@ impl ClusterView {
         let until = self.leased_until.load(Ordering::Relaxed);
         let leased = until == u64::MAX || self.now().as_ms() < until;
         #[cfg(feature = "sim")]
-        if !leased && shared::rt::sim::strikes("old-primary-writes") {
+        if !leased && rustidocs_runtime::sim::strikes("old-primary-writes") {
             return true;
         }
         leased

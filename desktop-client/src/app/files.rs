@@ -10,8 +10,8 @@ use gtk::gio;
 use relm4::{ComponentController, ComponentSender, adw, gtk};
 use rustidocs_files::text::{self, TextForm};
 use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process, prose};
+use rustidocs_runtime::fs;
 use rustidocs_sheet::Locale;
-use shared::rt::fs;
 
 use super::{App, AppMsg, OpenDocument, Page, text_files};
 use crate::convert::locale_name;

@@ -15,10 +15,10 @@ use rustidocs_document::Kind;
 use rustidocs_files::prose::{self, Content, Format, Text};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::Embed;
+use rustidocs_runtime::fs;
 use serde::Deserialize;
 use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
-use shared::rt::fs;
 
 use super::AppMsg;
 use super::files::{accepts, choose, in_background, sentence, tell};

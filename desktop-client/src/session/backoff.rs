@@ -1,7 +1,7 @@
 //! Waiting times between attempts to connect.
 
-use shared::rt::rng::Rng;
-use shared::rt::time::Duration;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::time::Duration;
 
 use super::limits::LINK_HELD_MIN;
 

@@ -10,11 +10,11 @@ use rustidocs_document::people::Author;
 use rustidocs_editor::comments::{
     ChangedThread, Comment, CommentAction, CommentCommand, Thread, ThreadList, ThreadState,
 };
+use rustidocs_runtime::time::now_ms;
+use rustidocs_runtime::{fs, rng};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::names::{DocumentId, path_segment};
-use shared::rt::time::now_ms;
-use shared::rt::{fs, rng};
 
 use super::journal::Folder;
 use super::{Api, DirectoryError};

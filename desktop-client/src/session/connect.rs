@@ -2,9 +2,9 @@
 
 use std::io;
 
-use shared::client::{Address, Encryption};
-use shared::rt::net::TcpStream;
-use shared::rt::tls::Distrust;
+use rustidocs_runtime::client::{Address, Encryption};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::tls::Distrust;
 
 use crate::i18n::{tr, translated};
 

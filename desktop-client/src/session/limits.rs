@@ -1,8 +1,8 @@
 //! Bounds of a session, with their units last. Bounds that both ends of a socket share are in
 //! `shared::limits`.
 
+use rustidocs_runtime::time::Duration;
 use shared::limits::{DOCUMENT_BYTES_MAX, MESSAGE_BYTES_MAX};
-use shared::rt::time::Duration;
 
 /// Most unsaved edits in the queue before neighbours are merged: 20 minutes of fast typing.
 pub const PENDING_ENTRIES_MAX: usize = 8_192;

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use shared::rt::{fs, rng};
+use rustidocs_runtime::{fs, rng};
 
 use super::url::PageAddress;
 
@@ -57,7 +57,7 @@ impl Logins {
 
 #[cfg(test)]
 mod tests {
-    use shared::testing::TempFolder;
+    use rustidocs_runtime::testing::TempFolder;
 
     use super::*;
 

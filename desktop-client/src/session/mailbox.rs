@@ -10,9 +10,9 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use rustidocs_document::Kind;
 use rustidocs_document::other_roots::OtherRoots;
+use rustidocs_runtime::time::{Instant, sleep_until};
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
-use shared::rt::time::{Instant, sleep_until};
 use tokio::sync::Notify;
 
 use super::directory::{DirectoryError, Listing, Wanted};
@@ -152,7 +152,7 @@ fn merge(updates: &mut Vec<Bytes>) {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use shared::rt::time::{Duration, sleep};
+    use rustidocs_runtime::time::{Duration, sleep};
     use yrs::updates::decoder::Decode;
     use yrs::{Doc, GetString, Text, Transact, Update};
 

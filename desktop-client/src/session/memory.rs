@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
+use rustidocs_runtime::{fs, rng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use shared::rt::{fs, rng};
 
 use super::directory::Meta;
 use super::journal::Folder;

@@ -22,11 +22,11 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use rustidocs_document::Kind;
+use rustidocs_runtime::task::Thread;
+use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::ClientId;
-use shared::rt::task::Thread;
-use shared::rt::time::Instant;
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 

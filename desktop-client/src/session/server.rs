@@ -6,9 +6,9 @@ use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use rustidocs_runtime::client::config::BadUrl;
+use rustidocs_runtime::client::{ClientConfig, Encryption};
 use serde_json::Value;
-use shared::client::config::BadUrl;
-use shared::client::{ClientConfig, Encryption};
 use shared::names::DocumentId;
 use url::Url;
 

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use rustidocs_document::Kind;
+use rustidocs_runtime::fs;
+use rustidocs_runtime::rng::random_u64;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
-use shared::rt::fs;
-use shared::rt::rng::random_u64;
 use tokio::sync::mpsc;
 
 use super::DocumentHandle;

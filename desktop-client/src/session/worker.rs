@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rustidocs_runtime::task::{self, JoinHandle};
+use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, timeout};
 use shared::names::DocumentId;
-use shared::rt::task::{self, JoinHandle};
-use shared::rt::time::{Duration, Instant, MissedTickBehavior, interval, timeout};
 use tokio::sync::mpsc;
 
 use super::api::Call;
@@ -179,7 +179,7 @@ impl Worker {
         let deadline = Instant::now() + CLOSE_DEADLINE;
         for (_, room) in self.rooms {
             let OpenRoom { commands, mut task, .. } = room;
-            if shared::rt::time::timeout_at(deadline, &mut task).await.is_err() {
+            if rustidocs_runtime::time::timeout_at(deadline, &mut task).await.is_err() {
                 let _ = commands.send(RoomCommand::Stop).await;
                 let _ = timeout(LEAVE_DEADLINE, task).await;
             }

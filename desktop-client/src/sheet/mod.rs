@@ -33,4 +33,4 @@ mod strokes;
 pub mod tabs;
 pub mod tools;
 
-pub use rustidocs_sheet::selection;
+pub use rustidocs_sheet::grid::selection;

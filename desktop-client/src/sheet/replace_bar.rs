@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_sheet::search::Query;
+use rustidocs_sheet::data::search::Query;
 
 use crate::i18n::tr;
 use crate::ui::named::named;

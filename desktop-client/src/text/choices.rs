@@ -26,7 +26,7 @@ pub(crate) fn recall<T: FromStr>(name: &str) -> Option<T> {
 
 /// Keeps a choice for all later texts and windows.
 pub(crate) fn keep(name: &str, value: impl ToString) {
-    let made = shared::rt::fs::create_private_dir(&folder());
+    let made = rustidocs_runtime::fs::create_private_dir(&folder());
     if let Err(error) = made.and_then(|()| std::fs::write(folder().join(name), value.to_string())) {
         tracing::warn!(%error, name, "a choice is not remembered");
     }

@@ -49,7 +49,7 @@ mod tests {
     fn the_colours_of_cells_are_readable_in_light_and_dark() {
         let color = |color: &str| gdk::RGBA::parse(color).unwrap();
         let (light, dark) = (color("#ffffff"), color("#1e1e1e"));
-        for shade in rustidocs_sheet::palette::palette() {
+        for shade in rustidocs_sheet::style::palette::palette() {
             let letters = color(shade.letters);
             assert_eq!(readable(&letters, &light), letters, "{}", shade.name);
             assert!(luminance(&readable(&letters, &dark)) > luminance(&letters), "{}", shade.name);

@@ -9,9 +9,9 @@ use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::history::shapes::{Changes, Contributor, Reason, Version, VersionList};
 use rustidocs_document::people::Author;
+use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
-use shared::rt::time::now_ms;
 
 use super::named::named;
 use super::panel::{Outcome, Panel, at_minute, facts, local_time, name_of, row};

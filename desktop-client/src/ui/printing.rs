@@ -17,7 +17,7 @@ pub(crate) async fn run(
     let action = match &pdf {
         Some(path) => {
             // GTK would only warn about a path that cannot be written.
-            shared::rt::fs::write(path, b"").map_err(|error| error.to_string())?;
+            rustidocs_runtime::fs::write(path, b"").map_err(|error| error.to_string())?;
             operation.set_export_filename(path);
             gtk::PrintOperationAction::Export
         }

@@ -12,8 +12,8 @@ use relm4::gtk;
 use rustidocs_document::Kind;
 use rustidocs_document::catalog::{Search, View};
 use rustidocs_document::people::Role;
+use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
-use shared::rt::time::now_ms;
 
 use super::named::{menu_button, named};
 use super::panel::{facts, local_time};

@@ -4,8 +4,8 @@ use std::process::Command;
 
 use gtk::glib;
 use relm4::{adw, gtk};
-use shared::testing::process::Process;
-use shared::testing::{TempFolder, binary, wait};
+use rustidocs_runtime::testing::process::Process;
+use rustidocs_runtime::testing::{TempFolder, binary, wait};
 
 /// Environment variable that is set in the process with the display.
 const INSIDE: &str = "RUSTIDOCS_TEST_HAS_DISPLAY";

@@ -91,7 +91,7 @@ fn two_people_keep_one_budget_right_to_the_cent() {
     for window in [&ana, &ben] {
         shows(window, "B3", "$850.39", "=B1-B2");
     }
-    let snapshot = shared::testing::wait::until_some("what everybody can GET", || {
+    let snapshot = rustidocs_runtime::testing::wait::until_some("what everybody can GET", || {
         let answer = desktop.service.get("/documents/budget?format=csv")?;
         answer.contains("850.39").then_some(answer)
     });

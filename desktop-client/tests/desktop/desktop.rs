@@ -4,8 +4,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use shared::testing::process::Process;
-use shared::testing::{Cluster, Service, TempFolder, binary, wait};
+use rustidocs_runtime::testing::process::Process;
+use rustidocs_runtime::testing::{Cluster, Service, TempFolder, binary, wait};
 
 use crate::sight::Sight;
 

@@ -5,9 +5,9 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
+use rustidocs_runtime::testing::guide::{Servers, commands};
+use rustidocs_runtime::testing::{Process, Script, TempFolder, office, wait};
 use serde_json::json;
-use shared::testing::guide::{Servers, commands};
-use shared::testing::{Process, Script, TempFolder, office, wait};
 
 use crate::desktop::{Screen, Window};
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::thread;
 
+use rustidocs_runtime::testing::{Script, office};
 use serde_json::json;
-use shared::testing::{Script, office};
 
 use crate::desktop::{Desktop, Window};
 

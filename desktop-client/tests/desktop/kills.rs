@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::rt::rng::{Rng, random_u64};
-use shared::testing::{cases, wait};
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::{cases, wait};
 
 use crate::desktop::{Desktop, Window};
 use crate::sight::Sight;

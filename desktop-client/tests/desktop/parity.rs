@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use rustidocs_runtime::testing::Script;
+use rustidocs_runtime::testing::curl::curl;
 use rustidocs_sheet::SheetDocument;
 use serde_json::json;
-use shared::testing::Script;
-use shared::testing::curl::curl;
 
 use crate::desktop::Desktop;
 
@@ -60,7 +60,9 @@ fn window_page_and_api_end_with_the_same_workbook() {
     let typed: Vec<&str> = api.iter().map(|(typed, _)| typed.as_str()).collect();
     assert_eq!(typed, ["30", "=A1*2", "done", "10", "=A2*2", "", "20", "=A3*2", "", "=SUM(A1:B3)", "", ""]);
     for id in ["window", "page"] {
-        shared::testing::wait::until("the last step has arrived", || cells(&documents, id)[2].0 == "done");
+        rustidocs_runtime::testing::wait::until("the last step has arrived", || {
+            cells(&documents, id)[2].0 == "done"
+        });
         assert_eq!(cells(&documents, id), api, "{id}");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use shared::testing::{Certificates, Process, binary, ports, wait};
+use rustidocs_runtime::testing::{Certificates, Process, binary, ports, wait};
 
 use crate::desktop::Desktop;
 

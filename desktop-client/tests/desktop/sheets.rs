@@ -1,9 +1,9 @@
 //! People who fill one sheet.
 
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_runtime::testing::wait;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 use shared::protocol::Message;
-use shared::testing::wait;
 use tokio_tungstenite::tungstenite;
 
 use crate::desktop::{Desktop, Window};

@@ -3,8 +3,8 @@
 use desktop_client::session::replica::TextReplica;
 use desktop_client::session::{Person, Session, Settings};
 use rustidocs_document::Kind;
-use shared::rt::time::{Duration, Instant};
-use shared::testing::{Cluster, Service, TempFolder, wait};
+use rustidocs_runtime::testing::{Cluster, Service, TempFolder, wait};
+use rustidocs_runtime::time::{Duration, Instant};
 
 /// Longest wait for a snapshot. The service writes one every 3 s after a change. The rest is for a loaded
 /// machine.

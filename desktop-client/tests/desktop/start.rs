@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use shared::testing::{TempFolder, binary};
+use rustidocs_runtime::testing::{TempFolder, binary};
 
 #[test]
 fn without_a_display_it_is_said_that_there_is_none() {

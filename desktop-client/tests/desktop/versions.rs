@@ -1,6 +1,6 @@
 //! A member at the window: signing in, versions, and the trash.
 
-use shared::testing::{Service, TempFolder, ports, wait};
+use rustidocs_runtime::testing::{Service, TempFolder, ports, wait};
 
 use crate::desktop::Screen;
 

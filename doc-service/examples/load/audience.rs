@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use shared::rt::time::{Duration, Instant, timeout_at};
+use rustidocs_runtime::time::{Duration, Instant, timeout_at};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use yrs::Doc;

@@ -1,7 +1,7 @@
 //! One author who sends letters as fast as they come back, and one reader.
 
+use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
-use shared::rt::time::Instant;
 
 use super::audience::Audience;
 use super::client::Target;

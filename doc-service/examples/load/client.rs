@@ -4,9 +4,9 @@
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
+use rustidocs_runtime::net::TcpStream;
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::{Message, StateVector};
-use shared::rt::net::TcpStream;
 use tokio_tungstenite::tungstenite;
 use tokio_tungstenite::{WebSocketStream, client_async};
 

@@ -4,11 +4,11 @@
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use rustidocs_document::update::validate;
+use rustidocs_runtime::client::Client;
+use rustidocs_runtime::client::document::DocumentClient;
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
-use shared::client::Client;
-use shared::client::document::DocumentClient;
-use shared::rt::rng::{Rng, random_u64};
-use shared::rt::time::Instant;
 use yrs::{Doc, Text, Transact};
 
 use super::client::Target;

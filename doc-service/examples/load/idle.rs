@@ -1,7 +1,7 @@
 //! Many open documents in which nobody types.
 
+use rustidocs_runtime::time::{Duration, sleep};
 use serde_json::{Value, json};
-use shared::rt::time::{Duration, sleep};
 use yrs::{Doc, Text, Transact};
 
 use super::audience::Audience;

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::time::{Duration, Instant};
 use serde_json::{Value, json};
-use shared::rt::time::{Duration, Instant};
 
 use super::replica::Arrival;
 

@@ -46,8 +46,8 @@ mod typing;
 use client::{Protocol, Target};
 use meter::{Meter, STORED_AFTER};
 use rustidocs_document::text::long_text;
-use shared::rt::rng::random_u64;
-use shared::rt::time::Duration;
+use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::time::Duration;
 
 /// Time without clients before a long document is opened. The service must run with a shorter
 /// `--idle-after`.
@@ -171,8 +171,9 @@ fn flags() -> Flags {
 
 /// Makes a text of a number of edits, or reads a file with a Yjs update.
 fn long_text(source: &str) -> Vec<u8> {
+    let mut rng = rustidocs_runtime::rng::Rng::from_seed(7);
     match source.parse() {
-        Ok(edits) => long_text::typed(edits).into(),
+        Ok(edits) => long_text::typed(edits, |bound| rng.below(bound)).into(),
         Err(_) => std::fs::read(source).unwrap_or_else(|error| panic!("{source}: {error}")),
     }
 }

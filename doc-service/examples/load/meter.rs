@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use shared::rt::time::{Duration, sleep};
+use rustidocs_runtime::time::{Duration, sleep};
 
 /// Time after the last edit by which a server has stored a document.
 pub(crate) const STORED_AFTER: Duration = Duration::from_millis(3_500);

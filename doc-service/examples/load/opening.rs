@@ -1,7 +1,7 @@
 //! Opens a long document that the server has stored and closed.
 
+use rustidocs_runtime::time::{Duration, Instant, sleep};
 use serde_json::{Value, json};
-use shared::rt::time::{Duration, Instant, sleep};
 
 use super::client::Target;
 use super::replica::Replica;

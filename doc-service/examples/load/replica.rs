@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use rustidocs_document::validate;
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, Transact, Update};
 

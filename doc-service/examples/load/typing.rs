@@ -1,9 +1,9 @@
 //! Typists: bursts of letters and a few corrections, each typist in a separate line at the end of the text.
 
 use futures_util::future::{join_all, try_join_all};
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use serde_json::{Value, json};
-use shared::rt::rng::{Rng, random_u64};
-use shared::rt::time::{Duration, Instant, sleep, sleep_until};
 use yrs::{Doc, Text, Transact};
 
 use super::audience::Audience;

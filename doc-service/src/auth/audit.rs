@@ -6,14 +6,14 @@ use std::hash::{BuildHasher, RandomState};
 
 use parking_lot::Mutex;
 use rustidocs_document::people::member::{Action, AuditEntry};
+use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use serde_json::json;
-use shared::client::document::LogId;
-use shared::client::{Client, ClientError, Command};
 use shared::limits::{AUDIT_ENTRIES_MAX, AUDIT_LISTED_MAX};
 use shared::names::DocumentId;
 use shared::resp::Value;
-use shared::rt::task;
-use shared::rt::time::{Duration, now_ms, timeout};
 
 use super::Claims;
 

@@ -16,8 +16,8 @@
 use std::sync::Arc;
 
 use rustidocs_document::people::Access;
+use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use shared::names::DocumentId;
-use shared::rt::time::{Duration, now_ms, timeout};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 

@@ -5,13 +5,13 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use rustidocs_document::people::member::MemberState;
+use rustidocs_runtime::fs;
 use shared::limits::INVITATION_DAYS;
-use shared::rt::fs;
 
 use super::gate::Auth;
 use super::members::{Pass, Team};
 use super::{Role, address};
-use crate::fetch::Failure;
+use crate::runtime::fetch::Failure;
 
 /// The file beside the secret that has the link.
 pub const FIRST_LINK_FILE: &str = "first-link";

@@ -3,13 +3,14 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use rustidocs_document::catalog::{Catalog, Found, Meta, Sharing};
+use rustidocs_catalog::Catalog;
+use rustidocs_document::catalog::{Found, Meta, Sharing};
 use rustidocs_document::people::Access;
 use rustidocs_document::people::member::{Action, MemberState};
-use shared::client::{Client, ClientError};
+use rustidocs_runtime::client::{Client, ClientError};
+use rustidocs_runtime::time::{Duration, now_ms};
 use shared::limits::{LINK_CHAIN_MAX, LINK_CHANGES_MAX};
 use shared::names::DocumentId;
-use shared::rt::time::{Duration, now_ms};
 use tokio::sync::broadcast;
 
 use super::allowed_origins::AllowedOrigins;
@@ -20,8 +21,8 @@ use super::links::{Link, Links};
 use super::members::Members;
 use super::quota::Quotas;
 use super::scope;
-use crate::announce;
-use crate::outbox::CloseReason;
+use crate::runtime::announce;
+use crate::runtime::outbox::CloseReason;
 
 /// Longest wait until a change of rights is saved.
 const SAVED_DEADLINE: Duration = Duration::from_secs(4);

@@ -11,8 +11,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode};
+use rustidocs_runtime::{fs, rng};
 use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
-use shared::rt::{fs, rng};
 
 use super::claims::{BadToken, Claims, RawClaims};
 use super::jwks::{Jwks, JwksSettings};
@@ -144,7 +144,7 @@ impl Keys {
             _ => BadToken::Malformed,
         })?;
         let mut validation = Validation::new(head.alg);
-        // `Claims::read` checks the times, by the clock of `shared::rt`.
+        // `Claims::read` checks the times, by the clock of `rustidocs_runtime`.
         validation.validate_exp = false;
         validation.required_spec_claims.clear();
         validation.set_audience(&[AUDIENCE]);

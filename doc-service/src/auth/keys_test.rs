@@ -3,8 +3,8 @@
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 use ring::signature::{Ed25519KeyPair, KeyPair};
+use rustidocs_runtime::testing::TempFolder;
 use serde_json::{Value, json};
-use shared::testing::TempFolder;
 
 use super::*;
 use crate::auth::claims::{Identity, Role, Scope};

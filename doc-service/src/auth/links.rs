@@ -3,12 +3,12 @@
 //! A link is a token that is valid only while this hash has its id. So a revoked link ends everywhere, and
 //! the links of a deleted document end with it. The hash holds no token, and nobody can make one from it.
 
+use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::rng;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use shared::client::{Client, ClientError, Command, Watched};
 use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
-use shared::rt::rng;
 
 use super::claims::{Claims, Role};
 

@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustidocs_document::people::member::{Member, MemberState};
+use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::rng;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use shared::client::{Client, ClientError, Command, Watched};
 use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX};
 use shared::resp::Value;
-use shared::rt::rng;
 
 use super::Role;
 use super::gate::now_s;

@@ -34,6 +34,7 @@ pub mod places;
 mod public_key;
 pub mod quota;
 pub mod scope;
+pub(crate) mod settings;
 pub mod sign_in;
 mod signature;
 

@@ -13,7 +13,7 @@ use shared::limits::{PERSON_CONNECTIONS_MAX, PERSON_SHEET_VIEWERS_MAX, PERSON_SH
 use shared::names::DocumentId;
 
 use super::claims::Claims;
-use crate::outbox::CloseReason;
+use crate::runtime::outbox::CloseReason;
 
 /// The use of the service by each [holder](Claims::holder) of a token.
 #[derive(Debug, Default)]

@@ -7,16 +7,16 @@ use http_body_util::{BodyExt, Limited};
 use hyper::{Request, Response};
 use rustidocs_document::people::member::{Action, Member, MemberState};
 use rustidocs_oidc::{HttpRequest, HttpResponse, Later, Person, Provider};
-use shared::client::Encryption;
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
-use shared::rt::time::{Duration, timeout};
 
 use super::claims::{BadToken, is_person};
 use super::gate::now_s;
 use super::jwks::JwksSource;
 use super::members::{MemberError, Pass, Team};
 use super::{Auth, Claims, Denied, Role};
-use crate::fetch::{Failure, Fetched, fetch};
+use crate::runtime::fetch::{Failure, Fetched, fetch};
 
 /// Time limit for one request to the identity provider.
 const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);

@@ -9,7 +9,7 @@ use url::Url;
 use super::RightsFlags;
 use super::invitation::machine_name;
 use crate::auth::command::TokenFlags;
-use crate::history::store::StoreAddress;
+use crate::store::history::store::StoreAddress;
 
 /// The document service of RustiDocs.
 #[derive(Debug, Clone, Parser)]
@@ -47,7 +47,7 @@ pub struct Flags {
     /// Memory for open documents, such as 512M or 8G. One document may take a quarter of it
     #[arg(long, env = "RUSTIDOCS_MEMORY", value_name = "SIZE", default_value = "2G")]
     pub memory: String,
-    /// One of error, warn, info, debug and trace, or rules such as `info,doc_service::save=debug`
+    /// One of error, warn, info, debug and trace, or rules such as `info,doc_service::room::save=debug`
     #[arg(long, env = "RUSTIDOCS_LOG", value_name = "LEVELS", default_value = "info")]
     pub log: String,
     /// Flags about rights.

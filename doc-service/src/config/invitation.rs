@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair};
 use ring::hmac;
-use shared::client::Address;
+use rustidocs_runtime::client::Address;
 use shared::limits::TOKEN_SECRET_BYTES_MIN;
 
 /// The port of a machine's first node, unless it is taken. It is the usual one for Redis Cluster.

@@ -3,11 +3,8 @@
 
 mod flags;
 pub mod invitation;
-mod rights;
 mod settings;
 
+pub use crate::auth::settings::{RightsFlags, RightsSettings, SECRET_FILE};
 pub use flags::{AdminTask, EndpointFlags, Flags, StorageFlags, Task};
-pub use rights::{RightsFlags, RightsSettings, SECRET_FILE};
-pub use settings::{
-    BadSettings, CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, Settings,
-};
+pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, Settings};

@@ -4,14 +4,15 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use humantime::format_duration;
-use shared::client::config::BadUrl;
-use shared::client::{ClientConfig, Encryption};
-use shared::rt::fs;
-use shared::rt::time::Duration;
+use rustidocs_runtime::client::config::BadUrl;
+use rustidocs_runtime::client::{ClientConfig, Encryption};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::Duration;
 
 use super::invitation::Invitation;
 use super::{EndpointFlags, Flags, RightsSettings, StorageFlags};
-use crate::history::store::StoreAddress;
+use crate::runtime::bad_settings::BadSettings;
+use crate::store::history::store::StoreAddress;
 
 /// Settings of the service.
 #[derive(Debug, Clone)]
@@ -57,15 +58,6 @@ pub struct CertificateFiles {
     pub certificate: PathBuf,
     /// The private key.
     pub key: PathBuf,
-}
-
-/// A value that is not valid.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{name} {value}: {why}")]
-pub struct BadSettings {
-    pub(super) name: &'static str,
-    pub(super) value: String,
-    pub(super) why: String,
 }
 
 /// The object store in the folder of the documents.

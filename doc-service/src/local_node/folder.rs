@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 use super::{FOLDER, settings};
 use crate::auth::first_link::FIRST_LINK_FILE;

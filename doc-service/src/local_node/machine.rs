@@ -5,17 +5,17 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use shared::client::{Address, ClientConfig, Encryption};
+use rustidocs_runtime::client::{Address, ClientConfig, Encryption};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::{Duration, sleep};
 use shared::limits::{LEFT_FILE, MACHINE_NODES};
-use shared::rt::fs;
-use shared::rt::time::{Duration, sleep};
 
 use super::{FOLDER, LocalNodeError, port, settings};
 use crate::auth::keys::new_secret;
 use crate::config::invitation::{FIRST_PORT, Invitation, is_key, machine_name};
 use crate::config::{MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, SECRET_FILE};
-use crate::history::store::Store;
-use crate::survey;
+use crate::runtime::survey;
+use crate::store::history::store::Store;
 
 /// The folder in the object store with an empty object for each cluster that uses it.
 const MARKS: &str = "clusters";

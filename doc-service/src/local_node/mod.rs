@@ -22,12 +22,12 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use shared::client::{Address, ClientConfig};
+use rustidocs_runtime::client::{Address, ClientConfig};
+use rustidocs_runtime::task;
 use shared::limits::MACHINE_NODES;
-use shared::rt::task;
 
 use crate::config::MachineSettings;
-use crate::history::store::Store;
+use crate::store::history::store::Store;
 use machine::Machine;
 use settings::NodeSettings;
 use supervisor::Supervisor;

@@ -4,9 +4,9 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use shared::rt::fs;
-use shared::rt::net::TcpListener;
-use shared::rt::time::{Duration, Instant, sleep};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::net::TcpListener;
+use rustidocs_runtime::time::{Duration, Instant, sleep};
 
 use super::LocalNodeError;
 use crate::config::invitation::FIRST_PORT;

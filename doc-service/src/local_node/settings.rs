@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use shared::client::{Address, ClientConfig};
+use rustidocs_runtime::client::{Address, ClientConfig};
+use rustidocs_runtime::{fs, rng};
 use shared::resp::inline;
-use shared::rt::{fs, rng};
 
 pub(super) const FILE: &str = "node.conf";
 

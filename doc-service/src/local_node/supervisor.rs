@@ -9,8 +9,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 
+use rustidocs_runtime::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
-use shared::rt::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// The program of the node. It lies beside this one.

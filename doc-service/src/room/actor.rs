@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_document::DocumentOptions;
-use shared::client::document::{DocumentClient, LogId};
-use shared::client::{ClientError, Event, Subscription};
+use rustidocs_runtime::client::document::{DocumentClient, LogId};
+use rustidocs_runtime::client::{ClientError, Event, Subscription};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
 use shared::names::DocumentId;
 use shared::protocol::Message;
-use shared::rt::task;
-use shared::rt::time::{Duration, Instant, sleep, sleep_until};
 use tokio::sync::{mpsc, oneshot};
 
 use super::message::RoomMessage;
@@ -22,12 +22,13 @@ use super::saving::{SaveWake, Saving};
 use super::state::{Effects, Room, TICK};
 use super::{Context, ParticipantId};
 use crate::auth::quota::QuotaPermit;
-use crate::catalog::CatalogError;
-use crate::outbox::CloseReason;
+use crate::runtime::outbox::CloseReason;
+use crate::store::catalog::CatalogError;
 
 /// Time after which a room without its channel closes, because its clients do not see each other's edits. An
-/// edit waits for the cluster just as long ([`ClientConfig::call_deadline`](shared::client::ClientConfig)),
-/// so both cases end in the same way.
+/// edit waits for the cluster just as long
+/// ([`ClientConfig::call_deadline`](rustidocs_runtime::client::ClientConfig)), so both cases end in the same
+/// way.
 const CHANNEL_LOST_MAX: Duration = Duration::from_secs(15);
 
 /// Minimum time between two loads of the whole document.

@@ -5,9 +5,9 @@ use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
 use rustidocs_document::validate;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
-use shared::rt::time::{Duration, Instant};
 
 use super::participants::ParticipantId;
 

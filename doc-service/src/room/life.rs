@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::Context;
 use super::actor::{Actor, End};
 use super::message::RoomMessage;
-use crate::outbox::CloseReason;
+use crate::runtime::outbox::CloseReason;
 
 /// Runs as long as the document is open: opens it, serves it, and closes it. Calls `forget` before it closes
 /// the inbox, so that the next request opens the document again.

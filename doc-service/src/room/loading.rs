@@ -7,19 +7,19 @@
 use std::sync::Arc;
 
 use rustidocs_document::{Document, DocumentOptions, Kind};
-use shared::client::document::{CatchUp, DocumentClient, LogId, Opened, State};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId, Opened, State};
+use rustidocs_runtime::time::Instant;
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
-use shared::rt::time::Instant;
 
 use super::actor::{Actor, End};
 use super::saving::Saving;
 use super::size::DocumentSize;
 use super::state::Effects;
 use super::{Context, Room};
-use crate::catalog::Found;
-use crate::outbox::CloseReason;
-use crate::save::{foreign, load};
+use crate::room::save::{foreign, load};
+use crate::runtime::outbox::CloseReason;
+use crate::store::catalog::Found;
 
 impl Actor {
     /// Opens a document. It subscribes first and then reads state and log, so that no update is missed in

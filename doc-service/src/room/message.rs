@@ -1,13 +1,13 @@
 //! Messages to the task of a room.
 
-use shared::rt::time::Duration;
+use rustidocs_runtime::time::Duration;
 use tokio::sync::oneshot;
 
 use super::participants::ParticipantId;
 use super::request::{Question, Request};
 use crate::auth::quota::QuotaPermit;
-use crate::outbox::{CloseReason, Outbox};
-use crate::save::load::EncodedDocument;
+use crate::room::save::load::EncodedDocument;
+use crate::runtime::outbox::{CloseReason, Outbox};
 
 /// A message to a room.
 #[derive(Debug)]

@@ -6,6 +6,8 @@
 //! - [`participants`]: its clients. [`presence`]: their awareness states, and the right to send them.
 //!   `echo`: answers of clients that may only read. [`in_flight`]: published edits that are not yet seen or
 //!   saved.
+//! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
+//! - [`long_edit`]: splits a long edit into short ones.
 //! - [`authorship`]: the author of a client's edits.
 //! - [`request`]: requests of clients. `questions`: those that take long. [`message`]: all messages to a
 //!   room.
@@ -31,12 +33,15 @@ mod echo;
 pub mod in_flight;
 mod life;
 mod loading;
+pub mod long_edit;
 pub mod message;
 pub mod participants;
 pub mod presence;
 mod publications;
 mod questions;
+pub mod registry;
 pub mod request;
+pub mod save;
 mod saving;
 pub mod size;
 pub mod state;
@@ -48,15 +53,15 @@ pub use life::live;
 pub use message::RoomMessage;
 pub use participants::ParticipantId;
 pub use request::{Edit, Question, Request};
-use shared::client::Client;
-use shared::rt::time::Duration;
+use rustidocs_runtime::client::Client;
+use rustidocs_runtime::time::Duration;
 pub use state::{Effects, Room};
 
-use crate::beat::Beat;
-use crate::catalog::Catalog;
-use crate::history::History;
-use crate::memory::Memory;
-use crate::metrics::Metrics;
+use crate::runtime::metrics::Metrics;
+use crate::runtime::ticker::Beat;
+use crate::store::catalog::Catalog;
+use crate::store::history::History;
+use crate::store::memory::Memory;
 
 /// State that all rooms share.
 #[derive(Debug)]

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
-use shared::rt::time::{Duration, Instant};
 
 use super::authorship::Authorship;
-use crate::outbox::{CloseReason, Extras, Outbox};
+use crate::runtime::outbox::{CloseReason, Extras, Outbox};
 
 /// Interval at which a client is asked for the edits that its own edits build on. They may have arrived in
 /// another way meanwhile.
@@ -204,9 +204,9 @@ impl Participants {
         let plain: Vec<Bytes> = messages.iter().map(|it| it.slice(..split_author(it).0.len())).collect();
         for participant in self.members.values() {
             #[cfg(feature = "sim")]
-            if shared::rt::sim::is_planted("fan-out-dropped")
-                && shared::rt::rng::random_u64().is_multiple_of(1_000)
-                && shared::rt::sim::strikes("fan-out-dropped")
+            if rustidocs_runtime::sim::is_planted("fan-out-dropped")
+                && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
+                && rustidocs_runtime::sim::strikes("fan-out-dropped")
             {
                 continue;
             }

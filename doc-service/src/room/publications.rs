@@ -9,19 +9,19 @@ use std::task::Poll;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use shared::client::ClientError;
-use shared::client::document::{DocumentClient, LogId};
+use rustidocs_runtime::client::ClientError;
+use rustidocs_runtime::client::document::{DocumentClient, LogId};
+use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{
     ROOM_PRESENCE_PUBLISHING_BYTES_MAX, ROOM_PRESENCE_PUBLISHING_MAX, ROOM_PUBLISHING_BYTES_MAX,
     ROOM_PUBLISHING_MAX,
 };
 use shared::protocol::Message;
-use shared::rt::time::{Duration, timeout};
 
 use super::in_flight::PublicationNumber;
 use super::request::Stateless;
 use super::state::Publication;
-use crate::metrics::Metrics;
+use crate::runtime::metrics::Metrics;
 
 /// Time limit for publishing an awareness message. A caret position that arrives later is useless.
 const PRESENCE_MAX: Duration = Duration::from_secs(5);
@@ -226,9 +226,9 @@ async fn some<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
 
 #[cfg(test)]
 mod tests {
-    use shared::client::Client;
-    use shared::testing::Node;
-    use shared::testing::folder::TempFolder;
+    use rustidocs_runtime::client::Client;
+    use rustidocs_runtime::testing::Node;
+    use rustidocs_runtime::testing::folder::TempFolder;
 
     use super::*;
 
@@ -252,6 +252,6 @@ mod tests {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(shared::testing::wait::TIMEOUT, all).await.unwrap();
+        timeout(rustidocs_runtime::testing::wait::TIMEOUT, all).await.unwrap();
     }
 }

@@ -7,14 +7,14 @@
 
 use std::collections::VecDeque;
 
-use shared::rt::time::{Duration, Instant, sleep_until};
+use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use tokio::sync::oneshot;
 
 use super::actor::Actor;
 use super::participants::ParticipantId;
 use super::request::Question;
 use super::state::Effects;
-use crate::save::load::EncodedDocument;
+use crate::room::save::load::EncodedDocument;
 
 /// The questions that wait, in order.
 #[derive(Debug)]

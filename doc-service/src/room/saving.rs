@@ -1,18 +1,18 @@
 //! Saves of a room: starts them, answers their requests, and handles their results.
 
-use shared::client::document::LogId;
-use shared::rt::task::{self, JoinHandle};
-use shared::rt::time::Instant;
+use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::task::{self, JoinHandle};
+use rustidocs_runtime::time::Instant;
 use tokio::sync::mpsc;
 
 use super::Context;
 use super::actor::{Actor, End};
 use super::state::Effects;
-use crate::memory;
-use crate::outbox::CloseReason;
-use crate::save::job::{Ask, Capture, Job, Saved, StateNeed};
-use crate::save::load::Size;
-use crate::save::ticker::Ticker;
+use crate::room::save::job::{Ask, Capture, Job, Saved, StateNeed};
+use crate::room::save::load::Size;
+use crate::room::save::ticker::Ticker;
+use crate::runtime::outbox::CloseReason;
+use crate::store::memory;
 
 /// Saves of one room, one at a time.
 #[derive(Debug)]

@@ -2,12 +2,12 @@
 //!
 //! The size is measured whenever the state is written. Each later edit counts with the most that it can add.
 
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
-use crate::memory::Reservation;
-use crate::outbox::CloseReason;
-use crate::save::job::StateNeed;
-use crate::save::load::Size;
+use crate::room::save::job::StateNeed;
+use crate::room::save::load::Size;
+use crate::runtime::outbox::CloseReason;
+use crate::store::memory::Reservation;
 
 /// The state is written when the log is longer than this part of it. So the work for states grows only in
 /// proportion to the edits, and loading the log takes less time than loading the state.
@@ -126,7 +126,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::memory::Memory;
+    use crate::store::memory::Memory;
 
     const MAX: usize = 1 << 24;
 

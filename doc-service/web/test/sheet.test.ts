@@ -3,11 +3,11 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Axis } from '../src/sheet/axis'
-import { rounded } from '../src/sheet/cell'
+import { cycleAbsolute, referencesOf } from '../src/sheet/formula/references'
+import { Axis } from '../src/sheet/grid/axis'
+import { rounded } from '../src/sheet/grid/cell'
 import { Model } from '../src/sheet/model'
 import { cellName, cellNamed, rangeName } from '../src/sheet/names'
-import { cycleAbsolute, referencesOf } from '../src/sheet/references'
 
 /** A model that shows rows 10 and 11. A10 has a formula. */
 function shown(): Model {

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use shared::rt::fs;
-use shared::rt::time::Instant;
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::Instant;
 
 use super::writer::{BaseWriter, Written};
 use crate::disk;

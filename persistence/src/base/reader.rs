@@ -3,8 +3,8 @@
 use std::io::{ErrorKind, Read};
 use std::path::Path;
 
+use rustidocs_runtime::fs::File;
 use shared::limits::SLOTS_PER_RANGE;
-use shared::rt::fs::File;
 use shared::slot::Slot;
 
 use crate::error::{Doing, Error};

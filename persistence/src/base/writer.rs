@@ -3,8 +3,8 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use rustidocs_runtime::fs::{File, OpenOptions};
 use shared::limits::{RECORD_BYTES_TARGET, SLOTS_PER_RANGE};
-use shared::rt::fs::{File, OpenOptions};
 use shared::slot::Slot;
 
 use crate::disk;

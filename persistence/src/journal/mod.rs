@@ -15,8 +15,8 @@ use std::sync::{Arc, Weak};
 use std::thread::Builder;
 
 use shared::limits::{JOURNAL_BYTES_MAX, JOURNAL_BYTES_MIN, JOURNAL_GROWTH};
-use shared::rt;
-use shared::rt::fs::{File, FileExt, OpenOptions};
+
+use rustidocs_runtime::fs::{File, FileExt, OpenOptions};
 
 use crate::disk;
 use crate::error::{Doing, Error};
@@ -24,6 +24,10 @@ use crate::header::{Header, Kind};
 use crate::layout::Layout;
 use crate::log::LogFile;
 use format::{FIRST_RECORD, PAGE_BYTES, Piece};
+
+/// Initial and maximum length, bytes. The simulation uses a short journal, so that it fills up.
+const LENGTH_MIN: usize = if cfg!(feature = "sim") { 32 * 1024 } else { JOURNAL_BYTES_MIN };
+const LENGTH_MAX: usize = if cfg!(feature = "sim") { 4 * LENGTH_MIN } else { JOURNAL_BYTES_MAX };
 
 /// Number of zeros written and made durable at once, bytes. Fsyncs that others wait for can run in between.
 const ZEROS_BYTES: usize = 1024 * 1024;
@@ -54,7 +58,7 @@ pub(crate) struct Journal {
 impl Journal {
     /// Makes the journal, empty.
     pub(crate) fn create(layout: &Layout) -> Result<Journal, Error> {
-        Journal::prepare(layout, JOURNAL_BYTES_MIN)?.put_in_place()
+        Journal::prepare(layout, LENGTH_MIN)?.put_in_place()
     }
 
     /// Makes a journal of this length that does not count yet.
@@ -105,7 +109,7 @@ impl Journal {
     /// Makes a longer journal on a thread of its own. Writing so many zeros here would keep all waiting
     /// callers waiting.
     fn grow(&mut self) {
-        let length = (self.length as usize * JOURNAL_GROWTH).min(JOURNAL_BYTES_MAX);
+        let length = (self.length as usize * JOURNAL_GROWTH).min(LENGTH_MAX);
         if self.longer.is_some() || length as u64 <= self.length {
             return;
         }
@@ -116,7 +120,7 @@ impl Journal {
             Ok(journal) => drop(sender.send(journal)),
             Err(error) => tracing::warn!(%error, "the journal stays as long as it is"),
         };
-        if rt::SIMULATED {
+        if rustidocs_runtime::SIMULATED {
             make();
         } else if let Err(error) = Builder::new().name("log-journal".into()).spawn(make) {
             tracing::warn!(%error, "no thread: the journal stays as long as it is");
@@ -210,7 +214,7 @@ impl Journal {
 
     fn sync(&self) -> Result<(), Error> {
         #[cfg(feature = "sim")]
-        if shared::rt::sim::strikes("skipped-fsync") {
+        if rustidocs_runtime::sim::strikes("skipped-fsync") {
             return Ok(());
         }
         disk::sync_data(&self.file, &self.path)
@@ -226,7 +230,7 @@ impl Drop for Journal {
 
 #[cfg(all(test, not(feature = "sim")))]
 mod tests {
-    use shared::testing::TempFolder;
+    use rustidocs_runtime::testing::TempFolder;
 
     use super::*;
 
@@ -240,7 +244,7 @@ mod tests {
         let log = Arc::new(LogFile::create(&folder.path().join("log.1"), 1).unwrap());
         // The first and the last byte of the increment that the journal on disk holds, if any.
         let holds = || {
-            let bytes = rt::fs::read(layout.journal()).unwrap();
+            let bytes = rustidocs_runtime::fs::read(layout.journal()).unwrap();
             let pieces = format::pieces(&bytes).unwrap();
             pieces.last().map(|last| (pieces[0].at, last.at + last.bytes.len() as u64))
         };

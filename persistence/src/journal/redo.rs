@@ -5,7 +5,7 @@ use std::collections::btree_map::Entry;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-use shared::rt::fs::{self, File, FileExt, OpenOptions};
+use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 
 use super::format::{BadJournal, Piece, all_pieces, pieces};
 use crate::disk;

@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 use shared::limits::{JOURNAL_RECORD_BYTES_MAX, WRITEBACK_BYTES};
-use shared::rt::fs::{self, File, FileExt, OpenOptions};
 
 use crate::disk;
 use crate::error::{Doing, Error};
@@ -168,7 +168,7 @@ impl LogFile {
 
     fn sync_file(&self) -> Result<(), Error> {
         #[cfg(feature = "sim")]
-        if shared::rt::sim::strikes("skipped-fsync") {
+        if rustidocs_runtime::sim::strikes("skipped-fsync") {
             return Ok(());
         }
         disk::sync_data(&self.file, &self.path)

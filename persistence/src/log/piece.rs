@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use shared::rt::fs::File;
+use rustidocs_runtime::fs::File;
 
 use crate::error::{Doing, Error};
 use crate::header::{HEADER_BYTES, Header, Kind};

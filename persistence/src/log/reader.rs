@@ -3,7 +3,7 @@
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use shared::rt::fs::File;
+use rustidocs_runtime::fs::File;
 use shared::slot::Slot;
 
 use crate::dependency::Dependency;
@@ -89,7 +89,7 @@ pub(crate) fn walk(
 fn find(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<Found>, Error> {
     let found = |number: &u64| {
         let path = folder.log(*number);
-        match shared::rt::fs::metadata(&path) {
+        match rustidocs_runtime::fs::metadata(&path) {
             Ok(metadata) => Ok(Found { number: *number, path, start: 0, length: metadata.len(), valid: 0 }),
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 Err(Error::damaged(&path, 0, "the file is missing, but the manifest names it"))

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use shared::rt::fs::{File, FileExt};
+use rustidocs_runtime::fs::{File, FileExt};
 
 use crate::error::{Doing, Error};
 use crate::header::HEADER_BYTES;

@@ -3,8 +3,8 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use rustidocs_runtime::fs;
 use shared::limits::RANGES;
-use shared::rt::fs;
 
 use crate::disk;
 use crate::error::{Doing, Error};

@@ -17,10 +17,10 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::fs;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
-use shared::rt::fs;
-use shared::rt::task;
-use shared::rt::time::Instant;
 use shared::slot::Slot;
 
 pub use report::{RangeReport, RecoveryReport, TornTail};

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 use crate::base::reader::{Cuts, restore};
 use crate::dependency::{self, Dependency};
@@ -93,7 +93,7 @@ pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(),
         }
         report.effects += 1;
         #[cfg(feature = "sim")]
-        if report.effects == 1 && shared::rt::sim::strikes("replay-off-by-one") {
+        if report.effects == 1 && rustidocs_runtime::sim::strikes("replay-off-by-one") {
             return Ok(());
         }
         replay.effect(slot, bytes)

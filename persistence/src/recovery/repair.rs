@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::Path;
 
+use rustidocs_runtime::fs;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
-use shared::rt::fs;
 
 use super::{create, history, id, in_parallel, range, recover, salvage, write_id};
 use crate::disk;

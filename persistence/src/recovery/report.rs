@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use shared::rt::time::Duration;
+use rustidocs_runtime::time::Duration;
 
 /// Findings in all ranges.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
+use rustidocs_runtime::time::now_ms;
 use shared::limits::SLOTS_PER_RANGE;
-use shared::rt::fs::{self, File, FileExt, OpenOptions};
-use shared::rt::time::now_ms;
 use shared::slot::Slot;
 
 use super::range::{files, named, refuse_unnamed};

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use persistence::{Backlog, RequiredEnds, Rewrite, RewriteStep, Store};
 use proptest::prelude::*;
+use rustidocs_runtime::rng::Rng;
 use shared::limits::{RANGES, RECORD_BYTES_TARGET};
-use shared::rt::rng::Rng;
 
 use crate::folder::Folder;
 use crate::model::{Keyspace, block_on, open, quiet, slot};

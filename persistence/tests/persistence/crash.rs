@@ -79,7 +79,7 @@ fn reopen(folder: &Folder) -> Result<(State, RecoveryReport), Error> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: shared::testing::cases(60, 600), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: rustidocs_runtime::testing::cases(60, 600), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn a_crash_of_the_process_loses_nothing_that_was_written(script in script(60)) {

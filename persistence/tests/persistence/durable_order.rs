@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::{Mutex, Once};
 
 use persistence::RewriteStep;
-use shared::rt::time::Instant;
-use shared::testing::wait;
+use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::time::Instant;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};

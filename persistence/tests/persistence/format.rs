@@ -62,7 +62,7 @@ fn the_bytes_are_those_of_the_format() {
             persistence::RewriteStep::Working => {}
             persistence::RewriteStep::Waiting => {
                 writer.step().unwrap();
-                syncer.step(shared::rt::time::Instant::now()).unwrap();
+                syncer.step(rustidocs_runtime::time::Instant::now()).unwrap();
             }
             persistence::RewriteStep::Done(_) => break,
         }

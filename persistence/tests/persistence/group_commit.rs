@@ -4,8 +4,8 @@ use std::future::Future;
 use std::task::{Context, Poll, Waker};
 
 use persistence::{Fsync, Generation, When};
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::FSYNC_INTERVAL_MS;
-use shared::rt::time::{Duration, Instant};
 
 use crate::folder::Folder;
 use crate::model::{Keyspace, block_on, open, quiet, slot};

@@ -57,9 +57,9 @@ fn a_failed_fsync_is_not_tried_again() {
     writer.step().unwrap();
     block_on(store.wait_written(bad)).unwrap();
     store.set_fsync(persistence::Fsync::EverySecond);
-    let error = syncer.step(shared::rt::time::Instant::now()).unwrap_err();
+    let error = syncer.step(rustidocs_runtime::time::Instant::now()).unwrap_err();
     assert!(error.to_string().contains("log.1: cannot fsync"), "{error}");
-    let again = syncer.step(shared::rt::time::Instant::now()).unwrap_err();
+    let again = syncer.step(rustidocs_runtime::time::Instant::now()).unwrap_err();
     assert!(matches!(again, Error::Poisoned { .. }));
     assert!(matches!(writer.step().unwrap_err(), Error::Poisoned { .. }));
     assert!(store.durable() < bad);

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use persistence::{Error, Rewriting};
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 use crate::folder::Folder;
 use crate::model::{block_on, open, quiet, slot};

@@ -5,8 +5,8 @@ use std::task::{Context, Waker};
 
 use persistence::{Rewrite, RewriteStep, Store, Syncer, Writer};
 use proptest::prelude::*;
+use rustidocs_runtime::time::Instant;
 use shared::limits::RANGES;
-use shared::rt::time::Instant;
 use shared::slot::Slot;
 
 use crate::folder::Folder;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_runtime::testing::{cases, wait};
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
-use shared::testing::{cases, wait};
 
 use super::evaluator::{Batch, Evaluator};
 use super::{CellInput, EvaluatorClient, Input, Value, WorkbookInput};

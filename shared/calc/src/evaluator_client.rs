@@ -10,12 +10,11 @@
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
 use rustidocs_sheet::{Cell, Change, SheetId, Workbook};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
-use shared::rt::time::Instant;
 
 use super::STACK_BYTES;
 use super::evaluator::{Batch, Computed, Evaluator, Outcome};

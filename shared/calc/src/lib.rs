@@ -5,7 +5,7 @@
 //! An evaluator computes beside the thread that edits.
 //!
 //! ```
-//! use rustidocs_sheet::genesis::FIRST_SHEET;
+//! use rustidocs_sheet::document::genesis::FIRST_SHEET;
 //! use rustidocs_sheet::{Position, SheetDocument};
 //!
 //! let mut document = SheetDocument::new(1)?;

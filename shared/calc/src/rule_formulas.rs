@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use rustidocs_sheet::formula::stored::with_sheet;
-use rustidocs_sheet::rules::{RuleFormula, StoredRule};
+use rustidocs_sheet::style::rules::{RuleFormula, StoredRule};
 use rustidocs_sheet::{Sheet, SheetId, Workbook, formula};
 use shared::limits::RULE_FORMULAS_MAX;
 

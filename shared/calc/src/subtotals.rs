@@ -8,8 +8,8 @@
 use std::fmt::Write;
 use std::ops::Range;
 
-use rustidocs_sheet::address::cell_name;
 use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{CellRange, Sheet};
 
 use super::input::place_of;

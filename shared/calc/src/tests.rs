@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use rustidocs_sheet::action::{Action, DimensionRange};
-use rustidocs_sheet::address::parse_cell;
-use rustidocs_sheet::csv::{self, TooSparse};
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
+use rustidocs_sheet::exchange::csv::{self, TooSparse};
+use rustidocs_sheet::grid::address::parse_cell;
 use rustidocs_sheet::{Axis, CellKey, CellRange, Edit, Filter, Position, SheetDocument};
 use shared::limits::{CSV_SEPARATOR_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use rustidocs_sheet::cell_map::CellMap;
-use rustidocs_sheet::plain::{self, Origin};
+use rustidocs_sheet::exchange::plain::{self, Origin};
+use rustidocs_sheet::grid::cell_map::CellMap;
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 
 use super::rule_formulas;

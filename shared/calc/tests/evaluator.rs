@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use rustidocs_calc::value::LIMIT_ERROR;
 use rustidocs_calc::{EvaluatorClient, Program};
+use rustidocs_runtime::testing::binary::{SERVER, ours};
+use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::{Position, SheetDocument};
 use shared::limits::ENGINES_KEPT_MAX;
-use shared::testing::binary::{SERVER, ours};
-use shared::testing::wait;
 
 const LONG: Duration = Duration::from_secs(60);
 

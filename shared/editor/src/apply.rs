@@ -5,8 +5,8 @@ use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_calc::view::validation::Fit;
 use rustidocs_document::people::person::is_color;
 use rustidocs_sheet::action::{Action, FontStyle};
-use rustidocs_sheet::rules::Rule;
-use rustidocs_sheet::search::Replacement;
+use rustidocs_sheet::data::search::Replacement;
+use rustidocs_sheet::style::rules::Rule;
 use rustidocs_sheet::style::typed_link;
 use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, EditError, Position, SheetChange, SheetDocument, SheetId,

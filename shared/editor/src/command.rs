@@ -1,8 +1,8 @@
 //! All that a user can ask of the editor. As JSON, a command is one object, and `do` names its operation:
 //! `{"do": "type", "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
 
-use rustidocs_sheet::rules::Test;
-use rustidocs_sheet::search::Query;
+use rustidocs_sheet::data::search::Query;
+use rustidocs_sheet::style::rules::Test;
 use rustidocs_sheet::{Axis, ChartKind, DataLayout, SheetChange, Stacking, Style, StyleChange, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -46,116 +46,52 @@ pub enum Operation {
         raw: bool,
     },
     /// Empties cells.
-    Clear {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Clear { range: RangeRef },
     /// Turns bold letters on, or off if the active cell has them.
-    Bold {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Bold { range: RangeRef },
     /// The same for italic letters.
-    Italic {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Italic { range: RangeRef },
     /// The same for underlined letters.
-    Underline {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Underline { range: RangeRef },
     /// The same for letters that are struck through.
-    Strike {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Strike { range: RangeRef },
     /// Changes the style of cells, such as `{"fill": "#fbd3d3"}`.
-    Format {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        change: StyleChange,
-    },
+    Format { range: RangeRef, change: StyleChange },
     /// Merges cells into one, which keeps the first content.
-    Merge {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Merge { range: RangeRef },
     /// Splits the merged cells that touch a range.
-    Unmerge {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Unmerge { range: RangeRef },
     /// Adds a conditional format. `values` are the limits of its test, as they are typed.
-    AddRule {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        test: Test,
-        values: Vec<String>,
-        style: Box<Style>,
-    },
+    AddRule { range: RangeRef, test: Test, values: Vec<String>, style: Box<Style> },
     /// Removes the conditional format with this id.
     RemoveRule { rule: String },
     /// Copies the first row or column of a range into its others.
-    Fill {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    Fill { range: RangeRef, axis: Axis },
     /// Inserts as many rows or columns before a range as it has.
-    Insert {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    Insert { range: RangeRef, axis: Axis },
     /// Deletes the rows or columns of a range.
-    Delete {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    Delete { range: RangeRef, axis: Axis },
     /// Hides them.
-    Hide {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    Hide { range: RangeRef, axis: Axis },
     /// Shows them again.
-    Show {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    Show { range: RangeRef, axis: Axis },
     /// Sets their height or width.
-    Resize {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-        pixels: f64,
-    },
+    Resize { range: RangeRef, axis: Axis, pixels: f64 },
     /// Writes the user's own part of the note on a cell. An empty text removes it.
     Note { at: CellRef, text: String },
     /// Deletes the notes of cells.
-    DeleteNotes {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    DeleteNotes { range: RangeRef },
     /// Gives cells a drop-down list. `source` has words with commas, or a range as in `=A1:A9`, and is empty
     /// to remove the list. With `strict`, other content is refused.
     #[serde(rename = "choices")]
     Validate {
-        #[serde(alias = "area")]
         range: RangeRef,
         source: String,
         #[serde(default)]
         strict: bool,
     },
     /// Gives a new name to a range.
-    NameCells {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        name: String,
-    },
+    NameCells { range: RangeRef, name: String },
     /// Defines a name as a formula. An empty formula removes the name.
     DefineName { name: String, formula: String },
     /// Replaces a text in all visible cells, or only in the cell `at`.
@@ -184,7 +120,6 @@ pub enum Operation {
     /// Inserts a chart of a range, or of the table around a single cell. `more` has further ranges that lie
     /// apart.
     InsertChart {
-        #[serde(alias = "area")]
         range: RangeRef,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[ts(as = "Option<_>", optional)]
@@ -204,14 +139,12 @@ pub enum Operation {
     Redo,
     /// Copies cells. With `cut`, they leave their place when they are pasted.
     Copy {
-        #[serde(alias = "area")]
         range: RangeRef,
         #[serde(default)]
         cut: bool,
     },
     /// Pastes the user's copied cells if `text` is theirs, else the tables in `html`, else `text`.
     Paste {
-        #[serde(alias = "area")]
         range: RangeRef,
         text: String,
         #[ts(optional)]
@@ -230,7 +163,6 @@ pub struct ChartUpdate {
     /// Another title.
     pub title: Option<String>,
     /// Other cells to draw.
-    #[serde(alias = "area")]
     pub range: Option<RangeRef>,
     /// Another meaning of the cells.
     pub layout: Option<DataLayout>,

@@ -20,17 +20,13 @@ use crate::reference::{Index, RangeRef};
 pub enum TableOperation {
     /// Sorts the rows of a table. With `header`, its first row stays. Without the field, the editor guesses.
     Sort {
-        #[serde(alias = "area")]
         range: RangeRef,
         by: Vec<SortBy>,
         #[ts(optional)]
         header: Option<bool>,
     },
     /// Starts a filter of a table, or ends the current filter.
-    Filter {
-        #[serde(alias = "area")]
-        range: RangeRef,
-    },
+    Filter { range: RangeRef },
     /// Sets or removes the condition of a column in the filter, for the user or for everybody.
     Condition {
         col: Index,
@@ -55,14 +51,9 @@ pub enum TableOperation {
         copies: bool,
     },
     /// Inserts as many rows or columns after a range as it has.
-    InsertAfter {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-    },
+    InsertAfter { range: RangeRef, axis: Axis },
     /// Moves the rows or columns of a range before `to`. Without it, they move on by one, or `back`.
     Move {
-        #[serde(alias = "area")]
         range: RangeRef,
         axis: Axis,
         #[ts(optional)]
@@ -73,12 +64,7 @@ pub enum TableOperation {
     /// Freezes the first rows or columns. With 0, none are frozen.
     Freeze { axis: Axis, count: usize },
     /// Changes the groups of the rows or columns of a range.
-    Outline {
-        #[serde(alias = "area")]
-        range: RangeRef,
-        axis: Axis,
-        change: OutlineChange,
-    },
+    Outline { range: RangeRef, axis: Axis, change: OutlineChange },
     /// Makes columns as wide as their texts. Only the front end knows its font, so it measures them: each
     /// column comes with the width of its longest text in pixels, or 0 if it is empty.
     Fit { widths: Vec<(Index, f64)> },

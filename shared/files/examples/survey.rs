@@ -7,8 +7,9 @@
 use std::error::Error;
 
 use rustidocs_files::{Options, import::import, values};
-use rustidocs_sheet::address::cell_name;
-use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument, notes};
+use rustidocs_sheet::data::notes;
+use rustidocs_sheet::grid::address::cell_name;
+use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let file = std::fs::read(std::env::args().nth(1).ok_or("which file?")?)?;

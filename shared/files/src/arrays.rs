@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use rustidocs_sheet::imported_workbook::ImportedSheet;
+use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::{CellRange, Position, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
@@ -92,7 +92,7 @@ fn may_be_repeated<'v>(range: CellRange, value: impl Fn(Position) -> Option<&'v 
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::imported_workbook::ImportedCell;
+    use rustidocs_sheet::exchange::imported_workbook::ImportedCell;
 
     use super::*;
     use crate::losses::Lost;

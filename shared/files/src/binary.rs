@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 
 use calamine::{Data, DataRef, Reader, SheetType, SheetVisible, Xls, XlsError, Xlsb, XlsbError};
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
 use shared::limits::SHEETS_MAX;
 

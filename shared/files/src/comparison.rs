@@ -11,10 +11,10 @@ use std::thread;
 use rustidocs_calc::evaluator::Computed;
 use rustidocs_calc::ironcalc::IronCalc;
 use rustidocs_calc::{Engine, Input, STACK_BYTES, Value, WorkbookInput};
-use rustidocs_sheet::address::cell_name;
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedWorkbook};
 use rustidocs_sheet::formula::functions::{Trait, calls};
 use rustidocs_sheet::formula::scan::{Piece, scan};
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedWorkbook};
+use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{CellRange, Edit, Position, SheetDocument, Typed};
 use shared::limits::{FILE_COMPARISON_SECONDS_MAX, FILE_NOTED_FORMULAS_MAX};
 

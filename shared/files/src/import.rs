@@ -1,11 +1,12 @@
 //! Makes a new document from a file.
 
-use rustidocs_sheet::imported_workbook::ImportedWorkbook;
+use std::time::Instant;
+
+use rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{EditError, Locale, SheetDocument};
 use serde::{Deserialize, Serialize};
 use shared::limits::FILE_SECONDS_MAX;
 use shared::protocol::state_vector::ClientId;
-use shared::rt::time::Instant;
 
 use super::comparison::{Comparison, Remedy, compare};
 use super::losses::{Losses, Lost};

@@ -1,7 +1,7 @@
 //! Cells that keep the value of the file, because their formula cannot be computed. Each is counted among the
 //! losses, and marked by a note.
 
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedNote};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedNote};
 use rustidocs_sheet::{Position, Typed};
 use shared::limits::FILE_NOTED_VALUES_MAX;
 

@@ -30,8 +30,8 @@
 //!   `kept_values`: cells whose formulas cannot be computed.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
 //!
-//! [`ImportedWorkbook`](rustidocs_sheet::imported_workbook::ImportedWorkbook) is the form between a document
-//! and all of these.
+//! [`ImportedWorkbook`](rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook) is the form between a
+//! document and all of these.
 
 mod arrays;
 mod binary;

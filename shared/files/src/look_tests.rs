@@ -2,9 +2,9 @@
 
 use rustidocs_calc::view::rendered::RenderedCell;
 use rustidocs_sheet::chart::Picture;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::properties::PageSetup;
-use rustidocs_sheet::rules::{Operand, Rule, Stop, Test, Threshold};
+use rustidocs_sheet::style::rules::{Operand, Rule, Stop, Test, Threshold};
 use rustidocs_sheet::{
     Action, ChartAction, ChartChange, ChartKind, InputContext, SheetChange, SheetDocument, Stacking, Style,
     StyleChange,

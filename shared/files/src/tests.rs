@@ -3,15 +3,16 @@
 use rustidocs_calc::view::export::to_json;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::update::entries;
+use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::genesis::{FIRST_SHEET, genesis};
-use rustidocs_sheet::rules::{Rule, Test};
+use rustidocs_sheet::data::notes;
+use rustidocs_sheet::document::genesis::{FIRST_SHEET, genesis};
+use rustidocs_sheet::style::rules::{Rule, Test};
 use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style};
 use rustidocs_sheet::{
     Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
-    SheetDocument, Workbook, notes,
+    SheetDocument, Workbook,
 };
-use shared::testing::wait;
 
 use super::*;
 
@@ -229,9 +230,9 @@ fn a_shared_formula_is_shifted_from_the_cell_that_holds_its_text() {
 #[test]
 fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_as_they_were() {
     use rustidocs_calc::view::export::workbook_to_csv;
+    use rustidocs_runtime::fs;
+    use rustidocs_runtime::testing::{TempFolder, office};
     use rustidocs_sheet::Cell;
-    use shared::rt::fs;
-    use shared::testing::{TempFolder, office};
     let texts = [
         "=1+1",
         "+1+1",

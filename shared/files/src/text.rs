@@ -6,11 +6,11 @@ use std::collections::HashMap;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8};
-use rustidocs_sheet::csv::unescaped;
+use rustidocs_sheet::document::genesis::FIRST_NAME;
+use rustidocs_sheet::exchange::csv::unescaped;
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::exchange::pasted::piece;
 use rustidocs_sheet::format::show;
-use rustidocs_sheet::genesis::FIRST_NAME;
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::pasted::piece;
 use rustidocs_sheet::{InputContext, Locale, Position, Style, Typed};
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};

@@ -1,7 +1,7 @@
 //! Workbooks as Excel writes them open with the values that they have there.
 
 use rustidocs_calc::Value;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
 use super::losses::Lost;

@@ -9,9 +9,9 @@ use rustidocs_files::process::{read_clipboard, read_texts};
 use rustidocs_files::prose::{Content, Format, Text, fitted, is_text, zip};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::{Embed, Picture};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::testing::{TempFolder, office};
 use serde_json::{Value, json};
-use shared::rt::fs;
-use shared::testing::{TempFolder, office};
 
 /// A red PNG of one pixel.
 const PIXEL: &str =

@@ -3,6 +3,6 @@
 
 libfuzzer_sys::fuzz_target!(|input: (Vec<usize>, &[u8])| {
     let (cuts, bytes) = input;
-    shared::testing::laws::requests_are_the_same_in_pieces(bytes, &cuts);
-    shared::testing::laws::requests_agree_with_redis_protocol(bytes);
+    rustidocs_runtime::testing::laws::requests_are_the_same_in_pieces(bytes, &cuts);
+    rustidocs_runtime::testing::laws::requests_agree_with_redis_protocol(bytes);
 });

@@ -1,12 +1,12 @@
 //! What people do with a sheet, in a window or in a browser.
 
-use super::rules::Rule;
-use super::search::Replacement;
-use super::selection::Selection;
 use super::{
     Axis, CellRange, ChartAction, DimensionKey, Edit, EditError, Filter, Position, Sheet, SheetChange,
     SheetDocument, Style, StyleChange,
 };
+use crate::data::search::Replacement;
+use crate::grid::selection::Selection;
+use crate::style::rules::Rule;
 
 /// One action of a person.
 #[derive(Debug, Clone, PartialEq)]
@@ -259,7 +259,7 @@ impl SheetDocument {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
     use crate::{AuthorId, CellKey};
 
     fn at(name: &str) -> Position {

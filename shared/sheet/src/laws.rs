@@ -7,7 +7,7 @@ use rustidocs_document::{Applied, Document, Kind, TextDocument, text};
 use shared::limits::FORMULA_BYTES_MAX;
 use shared::protocol::{Awareness, Message, StateVector, awareness};
 
-use crate::genesis::FIRST_SHEET;
+use crate::document::genesis::FIRST_SHEET;
 use crate::{Position, Sheet, SheetDocument, formula};
 
 /// Client ids of the documents in this module.

@@ -6,21 +6,21 @@ use std::sync::Arc;
 
 use shared::limits::SHEET_RULES_MAX;
 
-use super::cell::Cell;
-use super::cell_map::{CellKey, CellMap};
-use super::dimension::{Axis, Dimension, DimensionKey};
 use super::edit::TakenFormats;
 use super::entry::InputContext;
-use super::filter::OwnFilter;
 use super::locale::Locale;
-use super::merged::Merges;
-use super::notes::Note;
-use super::parsed_styles::ParsedStyles;
-use super::range::{CellRange, Position};
-use super::rules::{Kept, RepeatedValues, StoredRule};
 use super::style::Style;
-use super::validation::DataValidation;
+use crate::data::filter::OwnFilter;
+use crate::data::notes::Note;
+use crate::data::validation::DataValidation;
 use crate::formula;
+use crate::grid::cell::Cell;
+use crate::grid::cell_map::{CellKey, CellMap};
+use crate::grid::dimension::{Axis, Dimension, DimensionKey};
+use crate::grid::merged::Merges;
+use crate::grid::range::{CellRange, Position};
+use crate::style::cache::ParsedStyles;
+use crate::style::rules::{Kept, RepeatedValues, StoredRule};
 
 /// Id of a sheet. It never changes.
 pub type SheetId = Arc<str>;

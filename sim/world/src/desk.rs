@@ -9,7 +9,7 @@ use desktop_client::session::replica::TextReplica;
 use desktop_client::session::status::Connection;
 use desktop_client::session::{DocumentHandle, Person, Server, Session, Settings};
 use rustidocs_document::Kind;
-use shared::rt::rng::Rng;
+use rustidocs_runtime::rng::Rng;
 use tokio::time::sleep;
 
 use crate::service::SERVICE_PORT;

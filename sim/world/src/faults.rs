@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use shared::rt::sim::Disk;
+use rustidocs_runtime::sim::Disk;
 use turmoil::Sim;
 
 use crate::network::{self, Network};

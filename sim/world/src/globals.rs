@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use rustidocs_runtime::rng::Rng;
 use shared::resp::value::Value;
-use shared::rt::rng::Rng;
 use tokio::time::sleep;
 
 use crate::form::ask;

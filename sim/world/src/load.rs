@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
+use rustidocs_runtime::rng::Rng;
 use shared::resp::value::Value;
-use shared::rt::rng::Rng;
 use tokio::time::sleep;
 
 use crate::oracle::{Key, Kind};

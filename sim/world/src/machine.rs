@@ -10,10 +10,10 @@ use cluster::bus::Bus;
 use cluster::config::Settings;
 use cluster::node::Node;
 use cluster::start::RunningNode;
+use rustidocs_runtime::fs::{self, FileExt};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::sim::Disk;
 use shared::limits::RANGES;
-use shared::rt::fs::{self, FileExt};
-use shared::rt::rng::Rng;
-use shared::rt::sim::Disk;
 use tokio::time::sleep;
 
 use crate::invariants::digests;

@@ -54,7 +54,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     match Arguments::of(std::env::args().skip(1)) {
         Ok(Arguments { command: Command::Run, seed, plant, trace }) => {
-            shared::rt::sim::plant(plant);
+            rustidocs_runtime::sim::plant(plant);
             run::run(seed, trace.as_deref())
         }
         Ok(Arguments { command: Command::Meta, seed, .. }) => meta::compare(seed),

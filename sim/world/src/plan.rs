@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use rustidocs_runtime::rng::Rng;
 use shared::limits::SLOTS;
-use shared::rt::rng::Rng;
 
 use crate::world::{DESKS, NODES, PRIMARIES, SERVICES};
 

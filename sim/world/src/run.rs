@@ -30,7 +30,7 @@ const LAST_LINES: usize = 40;
 /// Runs a seed and prints the result. Writes the record to a file if `record` is given.
 pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     trace::start();
-    shared::rt::sim::seed(seed);
+    rustidocs_runtime::sim::seed(seed);
     let plan = Plan::of(seed);
     trace::line("plan", format_args!("{} of 100 writes are written back", plan.written_back));
     for planned in &plan.faults {
@@ -49,7 +49,7 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
         world.fault(why);
     }
     let (took, simulated) = (began.elapsed(), trace::now());
-    let struck = shared::rt::sim::struck();
+    let struck = rustidocs_runtime::sim::struck();
     if struck > 0 {
         world.counts.borrow_mut().insert("struck", struck);
     }

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use shared::rt::rng::Rng;
+use rustidocs_runtime::rng::Rng;
 use tokio::time::sleep;
 
 use crate::router::{Outcome, Router};

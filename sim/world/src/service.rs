@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use doc_service::config::{RightsSettings, Settings};
 use doc_service::start;
-use shared::client::{Address, ClientConfig};
+use rustidocs_runtime::client::{Address, ClientConfig};
 use tokio::time::sleep;
 
 use crate::trace;

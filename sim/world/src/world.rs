@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::sim::Host;
 use shared::names::DocumentId;
-use shared::rt::rng::Rng;
-use shared::rt::sim::Host;
 use tokio::time::sleep;
 
 use crate::authors::Authors;

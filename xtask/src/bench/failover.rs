@@ -8,7 +8,7 @@ use crate::repository::built;
 
 /// The table of this part.
 pub(super) fn measure() -> Result<Vec<Section>, String> {
-    let json = example("failover", &["-p", "shared", "--features", "testing"])?;
+    let json = example("failover", &["-p", "rustidocs-runtime", "--features", "testing"])?;
     let saved = example("saved_again", &["-p", "doc-service", "--bins"])?;
     let (saved_ms, most_ms) = (figure(&saved, "saved_again_ms")?, figure(&saved, "saved_again_max_ms")?);
     let (ours, redis) = (figure(&json, "ours_ms")?, figure(&json, "redis_ms")?);

@@ -9,7 +9,16 @@ use crate::repository::built;
 /// The table of this part.
 pub(super) fn measure() -> Result<Vec<Section>, String> {
     let mut build = cargo_command();
-    build.args(["build", "--release", "-p", "shared", "--example", "moving", "--features", "client testing"]);
+    build.args([
+        "build",
+        "--release",
+        "-p",
+        "rustidocs-runtime",
+        "--example",
+        "moving",
+        "--features",
+        "testing",
+    ]);
     finish(build)?;
     let output = Command::new(built("release").join("examples/moving"))
         .stderr(Stdio::inherit())

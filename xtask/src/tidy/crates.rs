@@ -7,22 +7,29 @@ use std::process::Command;
 /// The dependencies of each of our crates that are allowed, as in the table of ARCHITECTURE.md.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("shared", &[]),
+    (RUNTIME, &["shared"]),
+    (CATALOG, &["shared", RUNTIME, DOCUMENT]),
     (DOCUMENT, &["shared"]),
     (SHEET, &["shared", DOCUMENT]),
     (CALC, &["shared", DOCUMENT, SHEET]),
     (FILES, &["shared", DOCUMENT, SHEET, CALC, MARKDOWN]),
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
     (MARKDOWN, &[]),
-    ("persistence", &["shared"]),
+    ("persistence", &["shared", RUNTIME]),
     (LUA, &["shared"]),
-    ("cluster", &["shared", "persistence", LUA]),
+    ("cluster", &["shared", RUNTIME, "persistence", LUA]),
     (OIDC, &[]),
     (SEARCH, &[]),
-    ("doc-service", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN, OIDC, SEARCH]),
-    ("desktop-client", &["shared", DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN]),
+    (
+        "doc-service",
+        &["shared", RUNTIME, CATALOG, DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN, OIDC, SEARCH],
+    ),
+    ("desktop-client", &["shared", RUNTIME, CATALOG, DOCUMENT, SHEET, CALC, FILES, EDITOR, MARKDOWN]),
     ("xtask", &[]),
 ];
 
+const RUNTIME: &str = "rustidocs-runtime";
+const CATALOG: &str = "rustidocs-catalog";
 const DOCUMENT: &str = "rustidocs-document";
 const SHEET: &str = "rustidocs-sheet";
 const CALC: &str = "rustidocs-calc";
@@ -92,7 +99,8 @@ fn check_manifest(name: &str, allowed: &[&str], manifest: &str, faults: &mut Vec
         let dependency = dependency.trim().trim_end_matches(".workspace");
         let place = format!("{name}/Cargo.toml:{}", number + 1);
         let ours = MAY_IMPORT.iter().any(|(known, _)| *known == dependency);
-        if ours && dependency != name && !allowed.contains(&dependency) {
+        let is_test_helper = dependency == RUNTIME && section == "[dev-dependencies]";
+        if ours && !is_test_helper && dependency != name && !allowed.contains(&dependency) {
             faults.push(format!("{place}: {name} may not import {dependency}"));
         }
         if !line.contains(".workspace") && !value.contains("workspace = true") {
@@ -118,6 +126,12 @@ mod tests {
         assert_eq!(faults.len(), 0);
         check_tree("cluster", "cluster v0.1.0\npretty v1.0.0\ngtk4 v0.11.5\n", &mut faults);
         assert_eq!(faults.len(), 1);
+    }
+
+    #[test]
+    fn document_crates_can_use_the_runtime_only_in_tests() {
+        assert_eq!(faults(CALC, &[], "[dependencies]\nrustidocs-runtime.workspace = true\n").len(), 1);
+        assert_eq!(faults(CALC, &[], "[dev-dependencies]\nrustidocs-runtime.workspace = true\n").len(), 0);
     }
 
     #[test]

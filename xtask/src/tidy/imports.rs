@@ -28,34 +28,16 @@ const NODE_FLOORS: Floors = &[
 ];
 
 const SERVICE_FLOORS: Floors = &[
-    &[
-        "announce",
-        "auth",
-        "beat",
-        "catalog",
-        "comments",
-        "config",
-        "fetch",
-        "health",
-        "history",
-        "local_node",
-        "log",
-        "metrics",
-        "outbox",
-        "survey",
-        "webhooks",
-    ],
-    &["export", "finding", "memory"],
-    &["save"],
+    &["runtime"],
+    &["auth"],
+    &["store"],
+    &["config"],
     &["room"],
-    &["directory"],
-    &["service"],
-    &["gateway"],
-    &["sheet"],
-    &["program"],
-    &["control"],
-    &["backup", "http"],
-    &["admin", "start"],
+    &["local_node", "service"],
+    &["replica"],
+    &["api"],
+    &["cli"],
+    &["start"],
 ];
 
 /// The names of a path.
@@ -404,7 +386,8 @@ mod tests {
             1
         );
         assert!(
-            faults(&[service, ("doc-service/src/http/mod.rs", "use crate::service::Service;")]).is_empty()
+            faults(&[service, ("doc-service/src/api/http/mod.rs", "use crate::service::Service;")])
+                .is_empty()
         );
     }
 

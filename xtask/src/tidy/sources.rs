@@ -3,7 +3,7 @@
 /// Most lines of a file. A longer file has two jobs.
 const FILE_LINES_MAX: usize = 600;
 
-/// Names that only `shared::rt` may use. Otherwise a simulation could not replace them.
+/// Names that only `rustidocs_runtime` may use. Otherwise a simulation could not replace them.
 const FACADE_ONLY: &[&str] = &[
     "tokio::net",
     "tokio::fs",
@@ -18,6 +18,9 @@ const FACADE_ONLY: &[&str] = &[
 /// Folders in whose `src` this rule holds.
 const UNDER_FACADE: &[&str] =
     &["shared/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
+
+/// Files that put time limits on child processes, which the simulation never starts.
+const NOT_SIMULATED: &[&str] = &["shared/calc/src/evaluator_client.rs", "shared/files/src/import.rs"];
 
 /// Files in which a program starts. Only they may read the environment, because no other behaviour may depend
 /// on it.
@@ -55,7 +58,7 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         }
         if number < product && under_facade(name) {
             for word in FACADE_ONLY.iter().filter(|word| line.contains(**word)) {
-                faults.push(format!("{place}: only shared::rt names {word}"));
+                faults.push(format!("{place}: only rustidocs_runtime names {word}"));
             }
             if line.contains("env::var") && !STARTS.iter().any(|start| name.ends_with(start)) {
                 faults.push(format!("{place}: only where a program starts is the environment read"));
@@ -70,7 +73,8 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
 
 fn under_facade(name: &str) -> bool {
     let test = name.ends_with("_test.rs") || name.ends_with("/tests.rs") || name.contains("/testing");
-    let is_product = !test && name.contains("/src/") && !name.starts_with("shared/src/rt/");
+    let is_facade = name.starts_with("shared/runtime/src/") && !name.contains("/client/");
+    let is_product = !test && name.contains("/src/") && !is_facade && !NOT_SIMULATED.contains(&name);
     is_product && UNDER_FACADE.iter().any(|folder| name.starts_with(folder))
 }
 
@@ -106,7 +110,7 @@ mod tests {
     #[test]
     fn the_facade_alone_names_sockets_and_files_outside_of_tests() {
         assert_eq!(faults("cluster/src/a.rs", "//! x\nuse std::fs::File;\n"), 1);
-        assert_eq!(faults("shared/src/rt/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
+        assert_eq!(faults("shared/runtime/src/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
         assert_eq!(faults("cluster/src/a.rs", "//! x\n#[cfg(test)]\nmod tests { use std::fs; }\n"), 0);
         assert_eq!(faults("desktop-client/src/session/a.rs", "//! x\nuse relm4::gtk;\n"), 1);
     }

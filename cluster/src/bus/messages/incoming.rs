@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
+use rustidocs_runtime::net::{Detached, ReadHalf, TcpStream, WriteHalf};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time;
 use shared::limits::BUS_PACKET_BYTES_MAX;
 use shared::node_id::NodeId;
-use shared::rt::net::{Detached, ReadHalf, TcpStream, WriteHalf};
-use shared::rt::task;
-use shared::rt::time;
 use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 

@@ -31,9 +31,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use parking_lot::RwLock;
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::INTEREST_HEARD_MS_MAX;
 use shared::node_id::NodeId;
-use shared::rt::time::{self, Duration};
 use shared::slot::Slot;
 
 use self::incoming_links::IncomingLinks;

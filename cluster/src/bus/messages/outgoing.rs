@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
+use rustidocs_runtime::net::{ReadHalf, TcpStream, WriteHalf};
+use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
-use shared::rt::net::{ReadHalf, TcpStream, WriteHalf};
-use shared::rt::time::{self, Duration};
 use tokio::io::AsyncReadExt as _;
 use tokio::sync::{Notify, watch};
 

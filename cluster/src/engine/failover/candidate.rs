@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::limits::EPOCH_MAX;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::shard_votes;
 use crate::engine::message::{Message, Vote, VoteRequest};

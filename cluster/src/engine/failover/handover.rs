@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::limits::EPOCH_MAX;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use crate::engine::message::Message;
 use crate::engine::{Effect, Engine};

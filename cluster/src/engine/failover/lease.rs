@@ -4,9 +4,9 @@
 //! node timeout. The primary counts a shorter time, from the moment at which it sent the ping. So its lease
 //! ends before the promise, unless the clocks differ by more than an eighth.
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use crate::engine::message::Heartbeat;
 use crate::engine::{Engine, Message};

@@ -167,7 +167,7 @@ impl Failover {
 
 impl Engine {
     /// Does the periodic work of failover.
-    pub(crate) fn tick_failover(&mut self, now: Moment, rng: &mut shared::rt::rng::Rng) {
+    pub(crate) fn tick_failover(&mut self, now: Moment, rng: &mut rustidocs_runtime::rng::Rng) {
         // Members that name new shards again and again must not use more memory than others.
         if self.topology.shards().count().max(self.failover.promises.len()) > self.topology.len() {
             self.topology.forget_memberless_shards();

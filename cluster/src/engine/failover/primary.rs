@@ -39,7 +39,7 @@ impl Engine {
         #[cfg(feature = "sim")]
         if let Some(state) = &mut self.topology.primary_state
             && state.store != store
-            && shared::rt::sim::strikes("empty-primary-wipes")
+            && rustidocs_runtime::sim::strikes("empty-primary-wipes")
         {
             state.store = store;
             return;

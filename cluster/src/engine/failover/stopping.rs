@@ -3,8 +3,8 @@
 
 use std::cmp::Reverse;
 
+use rustidocs_runtime::rng::Rng;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::handover::{FailoverMode, HANDOVER_MS};
 use crate::engine::Engine;

@@ -4,13 +4,13 @@ use std::net::IpAddr;
 
 use persistence::StoreId;
 use proptest::prelude::*;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::cases;
 use shared::epoch::Epoch;
 use shared::limits::{CLUSTER_NODES_MAX, EPOCH_MAX, IN_SYNC_COPIES_MAX};
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
-use shared::testing::cases;
 
 use super::network::Network;
 use crate::engine::{

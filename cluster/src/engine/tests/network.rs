@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 

@@ -8,7 +8,7 @@ pub mod needs;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use shared::rt::time;
+use rustidocs_runtime::time;
 
 use self::needs::Denial;
 use super::command::Found;

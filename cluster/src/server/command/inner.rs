@@ -1,6 +1,6 @@
 //! Commands that run inside a transaction or a script, which holds their locks.
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 use super::{Found, Handler, SessionContext};
 use crate::command::{Args, CommandError, Reply, Request};

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
+use rustidocs_runtime::time::Duration;
 use shared::resp::write;
-use shared::rt::time::Duration;
 use tokio::sync::oneshot;
 
 use super::{Command, Handler, SessionContext};

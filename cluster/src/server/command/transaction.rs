@@ -101,7 +101,7 @@ fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
     watch.end(&context.node.keyspace);
     if let Some(duration) = context.session.sleep_after_exec.take() {
         context.block_on(BlockedOn::Reply(Box::pin(async move {
-            shared::rt::time::sleep(duration).await;
+            rustidocs_runtime::time::sleep(duration).await;
             Vec::new()
         })));
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use shared::rt::{task, time};
+use rustidocs_runtime::{task, time};
 
 use super::{CloseReason, Connection, Suspend};
 use crate::server::dispatch::{Next, RequestBatch};

@@ -4,8 +4,8 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use shared::rt::net::TcpStream;
-use shared::rt::unix::UnixStream;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::unix::UnixStream;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
 /// The node's end of a connection.

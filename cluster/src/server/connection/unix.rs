@@ -3,8 +3,8 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
-use shared::rt::time::{self, Duration};
-use shared::rt::unix::Detached;
+use rustidocs_runtime::time::{self, Duration};
+use rustidocs_runtime::unix::Detached;
 use tokio::io::AsyncWriteExt;
 
 use super::{Connection, REFUSAL_MS, Socket, new_session, refusal};

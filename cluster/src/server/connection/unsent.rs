@@ -7,7 +7,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 
 use persistence::Generation;
-use shared::rt::time::{self, Duration, Sleep};
+use rustidocs_runtime::time::{self, Duration, Sleep};
 use tokio::task::yield_now;
 
 use super::{CloseReason, Connection};

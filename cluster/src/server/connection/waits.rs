@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use std::task::{Poll, ready};
 
 use persistence::Appended;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::write;
-use shared::rt::time::{self, Duration, Instant};
 use tokio::sync::oneshot;
 
 use super::{CloseReason, Connection, READ_BYTES, Suspend};

@@ -10,7 +10,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
-use shared::rt::time;
+use rustidocs_runtime::time;
 
 use crate::commit::eviction;
 use crate::node::Node;

@@ -30,11 +30,11 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use rustidocs_runtime::net::Detached;
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{
     HTTP_HEAD_BYTES_MAX, NODE_HTTP_CONNECTIONS_MAX, NODE_HTTP_HEAD_MS_MAX, NODE_HTTP_REQUEST_MS_MAX,
 };
-use shared::rt::net::Detached;
-use shared::rt::time::{self, Duration, Instant};
 use tokio::sync::Notify;
 
 use self::exchange::{Exchange, Failure, Response};

@@ -6,9 +6,9 @@ use std::fmt::Display;
 use hyper::StatusCode;
 use pprof::ProfilerGuardBuilder;
 use pprof::protos::Message;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{self, Duration};
 use shared::limits::NODE_HTTP_REQUEST_MS_MAX;
-use shared::rt::task;
-use shared::rt::time::{self, Duration};
 
 use super::exchange::{Exchange, Failure, Result, TEXT, response};
 

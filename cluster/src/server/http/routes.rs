@@ -6,7 +6,7 @@ use hyper::StatusCode;
 use hyper::body::Incoming;
 use hyper::header::ALLOW;
 use percent_encoding::percent_decode_str;
-use shared::rt::task;
+use rustidocs_runtime::task;
 
 use super::access::{self, Needs};
 use super::exchange::{Exchange, Failure, Result, TEXT, response};

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustidocs_lua::{Command, Function, Host, Interpreter, Registered, header};
+use rustidocs_runtime::rng;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Protocol;
-use shared::rt::rng;
-use shared::rt::time::{Duration, Instant};
 
 use crate::command::CommandError;
 use crate::keyspace::globals::Global;

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::command::{Args, CommandError, CommandSpec};
 use crate::config::Config;

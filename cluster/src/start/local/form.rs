@@ -6,9 +6,9 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::SLOTS;
 use shared::node_id::NodeId;
-use shared::rt::time::{self, Duration, Instant};
 use shared::slot_set::SlotSet;
 
 use crate::bus::Bus;

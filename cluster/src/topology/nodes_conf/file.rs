@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use rustidocs_runtime::fs::{self, File, FileExt as _, OpenOptions};
+use rustidocs_runtime::rng;
 use shared::limits::NODES_CONF_JOURNAL_BYTES;
-use shared::rt::fs::{self, File, FileExt as _, OpenOptions};
-use shared::rt::rng;
 
 use super::journal::{self, Damaged, RecordPosition};
 use super::{BadNodesConf, parse};

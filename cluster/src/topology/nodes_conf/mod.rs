@@ -24,7 +24,7 @@ pub use parse::{BadNodesConf, parse};
 /// Writes the text of the file.
 pub fn render(topology: &Topology, clock: WallClock) -> String {
     #[cfg(feature = "sim")]
-    if shared::rt::sim::strikes("vote-not-persisted") {
+    if rustidocs_runtime::sim::strikes("vote-not-persisted") {
         return rendered(&forgetful(topology), clock);
     }
     rendered(topology, clock)

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use shared::testing::{Process, TempFolder, npm};
+use rustidocs_runtime::testing::{Process, TempFolder, npm};
 
 /// Time limit of a program. `timeout` then ends it together with its workers.
 const LIFE_SECONDS_MAX: &str = "200";

@@ -7,8 +7,8 @@
 use std::time::{Duration, Instant};
 use std::{fmt, fs, thread};
 
-use shared::testing::node::Program;
-use shared::testing::{Cluster, wait};
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Cluster, wait};
 
 use super::client::Client;
 

@@ -12,8 +12,8 @@ mod client;
 mod failover;
 mod nightly;
 
-use shared::testing::node::Program;
-use shared::testing::{Cluster, Node, TempFolder, binary};
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Cluster, Node, TempFolder, binary};
 
 use client::Client;
 

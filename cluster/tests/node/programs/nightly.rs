@@ -1,7 +1,7 @@
 //! The other 22 programs, and job queues at a failover. `.config/nextest.toml` keeps them out of the daily
 //! run.
 
-use shared::testing::node::Program;
+use rustidocs_runtime::testing::node::Program;
 
 use super::failover::{self, LONG_STALL, Queue, SHORT_STALL};
 use super::{on_both, on_one_node, on_six_nodes};

@@ -11,13 +11,13 @@ use futures_util::stream::FuturesOrdered;
 use rustidocs_document::people::Access;
 use rustidocs_document::update::{Bounds, Pieces};
 use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT};
-use shared::client::document::{CatchUp, DocumentClient, Opened};
-use shared::client::{Client, ClientConfig, ClientError, Event, Subscription};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, Opened};
+use rustidocs_runtime::client::{Client, ClientConfig, ClientError, Event, Subscription};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
-use shared::rt::task;
-use shared::rt::time::{Duration, timeout};
 use tokio::sync::mpsc;
 
 use super::control::hold_until_deleted;

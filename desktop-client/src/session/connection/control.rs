@@ -3,11 +3,11 @@
 //! The window asks a document service, if one runs, to hold the document open. Only then are edits by RESP
 //! saved for everybody. On the same channel the window learns that the document was deleted.
 
+use rustidocs_runtime::client::{Client, Command, Event, Subscription};
+use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::time::{MissedTickBehavior, interval};
 use serde_json::{Value, json};
-use shared::client::{Client, Command, Event, Subscription};
 use shared::names::{CONTROL_CHANNEL, DocumentId};
-use shared::rt::rng::random_u64;
-use shared::rt::time::{MissedTickBehavior, interval};
 
 use crate::session::limits::HOLD_REPEAT;
 

@@ -8,9 +8,9 @@
 
 use rustidocs_document::Kind;
 use rustidocs_document::people::Access;
+use rustidocs_runtime::task::JoinHandle;
+use rustidocs_runtime::time::timeout;
 use shared::names::DocumentId;
-use shared::rt::task::JoinHandle;
-use shared::rt::time::timeout;
 use tokio::sync::mpsc;
 
 use super::limits::LINK_CLOSE_DEADLINE;

@@ -7,15 +7,15 @@ use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use parking_lot::Mutex;
 use rustidocs_document::people::Access;
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::timeout;
 use serde_json::Value;
-use shared::client::Encryption;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use shared::protocol::pulse::{Parts, SILENCE_MAX};
 use shared::protocol::{Message, StateVector};
-use shared::rt::net::TcpStream;
-use shared::rt::task;
-use shared::rt::time::timeout;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::header::AUTHORIZATION;
@@ -290,10 +290,10 @@ mod tests {
     use std::path::PathBuf;
 
     use rustidocs_document::people::Role;
-    use shared::rt::net::TcpListener;
-    use shared::rt::tls::pem::Identity;
-    use shared::rt::tls::{ClientCertificates, ServerTls, Versions};
-    use shared::testing::{Certificates, TempFolder};
+    use rustidocs_runtime::net::TcpListener;
+    use rustidocs_runtime::testing::{Certificates, TempFolder};
+    use rustidocs_runtime::tls::pem::Identity;
+    use rustidocs_runtime::tls::{ClientCertificates, ServerTls, Versions};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;

@@ -1,12 +1,13 @@
 //! The list of documents, by RESP from the cluster's own keys. The document service uses the same keys.
 
+use rustidocs_catalog::Catalog;
 use rustidocs_document::Kind;
-use rustidocs_document::catalog::{Catalog, Found, Meta, Search};
+use rustidocs_document::catalog::{Found, Meta, Search};
 use rustidocs_document::people::Role;
-use shared::client::{Client, ClientError, Command};
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
-use shared::rt::rng::random_u64;
-use shared::rt::time::{Duration, now_ms, timeout};
 use tokio::sync::OnceCell;
 
 use super::{DirectoryError, Entry, Listing};

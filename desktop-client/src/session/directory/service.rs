@@ -7,13 +7,13 @@ use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustidocs_document::Kind;
 use rustidocs_document::people::Role;
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, timeout};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use shared::client::Encryption;
 use shared::names::DocumentId;
-use shared::rt::net::TcpStream;
-use shared::rt::task;
-use shared::rt::time::{Duration, timeout};
 
 use super::{DirectoryError, Entry, Listing, Meta, Wanted};
 use crate::i18n::tr;
@@ -255,7 +255,7 @@ fn done((status, value): Answer) -> Result<Value, DirectoryError> {
 
 #[cfg(test)]
 mod tests {
-    use shared::rt::net::TcpListener;
+    use rustidocs_runtime::net::TcpListener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;

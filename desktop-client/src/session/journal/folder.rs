@@ -5,9 +5,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use rustidocs_document::Kind;
+use rustidocs_runtime::fs::{self, File};
+use rustidocs_runtime::rng::random_u64;
 use shared::names::DocumentId;
-use shared::rt::fs::{self, File};
-use shared::rt::rng::random_u64;
 
 use super::record::{self, Contents, Header};
 use super::{Journal, Pending};

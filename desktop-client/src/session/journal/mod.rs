@@ -14,7 +14,7 @@
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-use shared::rt::fs::{self, File};
+use rustidocs_runtime::fs::{self, File};
 
 use super::limits::JOURNAL_REWRITE_BYTES;
 use super::pending::{Edit, Pending};

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::anchor::Side;
 use rustidocs_document::text::{Anchor, TextChange, VisibleText, delta};
+use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
-use shared::rt::time::Instant;
 
 use super::change::Change;
 use crate::session::person::Caret;
@@ -75,9 +75,9 @@ impl TextReplica {
         }
         let now = self.now_ms();
         #[cfg(feature = "sim")]
-        let at = if shared::rt::sim::is_planted("typed-elsewhere")
-            && shared::rt::rng::random_u64().is_multiple_of(1_000)
-            && shared::rt::sim::strikes("typed-elsewhere")
+        let at = if rustidocs_runtime::sim::is_planted("typed-elsewhere")
+            && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
+            && rustidocs_runtime::sim::strikes("typed-elsewhere")
         {
             0
         } else {

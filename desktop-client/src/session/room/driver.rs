@@ -8,12 +8,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::Kind;
 use rustidocs_document::people::{Access, Role};
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use serde_json::Value;
 use shared::names::DocumentId;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
-use shared::rt::rng::{Rng, random_u64};
-use shared::rt::task;
-use shared::rt::time::{Duration, Instant, sleep_until};
 use tokio::sync::mpsc;
 
 use super::{EditRefused, FromServer, Room, ToServer};

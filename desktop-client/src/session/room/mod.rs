@@ -245,8 +245,8 @@ impl Room {
     pub fn tick(&mut self, now_ms: u64) {
         #[cfg(feature = "sim")]
         {
-            shared::rt::sim::holds("bytes not saved", self.pending.bytes());
-            shared::rt::sim::holds("edits for the page", self.foreign.len());
+            rustidocs_runtime::sim::holds("bytes not saved", self.pending.bytes());
+            rustidocs_runtime::sim::holds("edits for the page", self.foreign.len());
         }
         self.presence.tick(now_ms);
     }

@@ -8,7 +8,8 @@ use relm4::gtk;
 use rustidocs_editor::Operation;
 use rustidocs_sheet::Axis;
 
-use super::{Binding, outline, tables};
+use super::Binding;
+use super::data::{outline, tables};
 use crate::i18n::tr;
 use crate::sheet::grid::Part;
 

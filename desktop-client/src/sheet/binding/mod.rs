@@ -6,24 +6,9 @@
 //!
 //! # Layout
 //!
-//! - [`show`]: turns the workbook into the content of the grid.
-//! - [`act`]: turns actions of the person into commands. [`commands`]: hands them to the editor.
-//! - [`background`]: long work on another thread.
-//! - [`copying`]: the clipboard.
-//! - [`typing`]: edits of one cell. [`pointing`]: puts clicked cells into its formula. [`following`]: keeps
-//!   the formula right while others move the cells.
-//! - [`helping`]: colours, names and arguments while a formula is typed.
-//! - [`menu`]: the menu of cells and headers. [`tools`]: the toolbar. [`names`]: goes to cells, and names
-//!   them.
-//! - [`tables`]: sorts, filters, fills, freezes and moves. [`charts`]: the charts over the grid.
-//! - [`values`]: waits for the values of formulas. [`outline`]: groups of rows and columns.
-//! - [`notes`]: notes on cells, and lists to choose from.
-//! - [`comments`]: marks the cells of threads.
-//! - [`find`]: search for cells by their shown text, and replacement.
-//! - [`others`]: the person's own selection for the others, and the selections of others.
-//! - [`summary`]: sums of the selection for the status bar. [`explained`]: errors of formulas in words.
-//! - [`saving`]: the document as it is saved in a file.
-//! - [`described`]: the grid in words, for assistive technologies.
+//! - [`display`]: presents the workbook. [`editing`]: turns user input into edits.
+//! - [`formulas`]: assistance with formulas. [`data`]: tables, charts, names, notes and search.
+//! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: the document as a file.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -51,39 +36,22 @@ use crate::session::replica::sheet::apply;
 use crate::session::replica::{Broken, SheetReplica};
 use crate::ui::named::named;
 
-mod act;
-mod background;
-mod charts;
-mod commands;
-mod comments;
-mod copying;
-mod described;
-mod explained;
-mod find;
-mod following;
-mod helping;
+mod data;
+mod display;
+mod editing;
+mod formulas;
 mod menu;
-mod names;
-mod notes;
-mod others;
-mod outline;
-mod pointing;
 mod saving;
-mod show;
-mod summary;
-mod tables;
 mod tools;
-mod typing;
-mod values;
 
-use background::BackgroundJobs;
-use charts::Charts;
-use find::Finding;
-use helping::Offered;
-use pointing::Pointed;
+use data::charts::Charts;
+use data::find::Finding;
+use display::show::Filled;
+use editing::background::BackgroundJobs;
+use editing::typing::NO_RIGHT;
+use formulas::helping::Offered;
+use formulas::pointing::Pointed;
 pub(crate) use saving::SheetContent;
-use show::Filled;
-use typing::NO_RIGHT;
 
 /// Messages of the binding to its page.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -314,24 +282,7 @@ impl Binding {
 }
 
 #[cfg(test)]
-mod act_test;
-#[cfg(test)]
-mod background_test;
-#[cfg(test)]
-mod comfort_test;
-#[cfg(test)]
-mod copying_test;
-#[cfg(test)]
-mod others_test;
-#[cfg(test)]
-mod pointing_test;
-#[cfg(test)]
-mod random_test;
-#[cfg(test)]
-mod tables_test;
-#[cfg(test)]
 mod testing;
+
 #[cfg(test)]
-mod tools_test;
-#[cfg(test)]
-mod typing_test;
+mod tests;

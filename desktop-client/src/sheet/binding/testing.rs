@@ -9,10 +9,10 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::EvaluatorClient;
 use rustidocs_document::Kind;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_runtime::testing::wait::TIMEOUT;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Change, Edit, EditError, InputContext, Locale, SheetDocument};
 use serde_json::Value;
-use shared::testing::wait::TIMEOUT;
 
 use super::{Binding, BindingEvent, Parts};
 use crate::session::outgoing::Outgoing;

@@ -7,7 +7,7 @@ use relm4::gtk::prelude::*;
 use relm4::gtk::{gdk, graphene};
 use rustidocs_calc::view::rendered::SHRINK_MAX;
 use rustidocs_sheet as sheet;
-use rustidocs_sheet::address::column_name;
+use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, format};
 
 use super::layouts::{Layouts, NATURAL, header};

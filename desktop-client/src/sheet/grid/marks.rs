@@ -10,7 +10,7 @@ use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::CellRange;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::outline::Group;
+use rustidocs_sheet::grid::outline::Group;
 
 use super::hit::{Part, part_at};
 use super::layouts::NATURAL;

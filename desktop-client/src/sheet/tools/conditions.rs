@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_sheet::palette::{Shade, palette};
-use rustidocs_sheet::rules::{StoredRule, Test};
+use rustidocs_sheet::style::palette::{Shade, palette};
+use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 
 use super::icons::swatch;

@@ -4,7 +4,7 @@ use relm4::gtk;
 use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::format::choices::Choice;
-use rustidocs_sheet::palette::{Shade, palette};
+use rustidocs_sheet::style::palette::{Shade, palette};
 use rustidocs_sheet::style::{Align, Border, BorderLine, VerticalAlign};
 use rustidocs_sheet::{Sides, StyleChange};
 

@@ -200,7 +200,7 @@ fn unpacked(picture: &[u8], [width, height]: [i32; 2]) -> Option<Pixbuf> {
 mod tests {
     use std::process::Command;
 
-    use shared::testing::{TempFolder, binary};
+    use rustidocs_runtime::testing::{TempFolder, binary};
 
     use super::*;
     use crate::ui::testing::on_display;

@@ -83,7 +83,7 @@ fn read(affixes: &Path) -> Result<Dictionary, String> {
 
 #[cfg(test)]
 mod tests {
-    use shared::testing::TempFolder;
+    use rustidocs_runtime::testing::TempFolder;
 
     use super::*;
 

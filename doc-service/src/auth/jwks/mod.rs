@@ -12,10 +12,10 @@ mod source;
 use std::convert::Infallible;
 
 use jsonwebtoken::{DecodingKey, Header};
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::time::{Duration, sleep, timeout};
 use serde::Deserialize;
 use serde_json::Value;
-use shared::client::Encryption;
-use shared::rt::time::{Duration, sleep, timeout};
 use tokio::sync::{Notify, watch};
 
 pub use self::source::JwksSource;

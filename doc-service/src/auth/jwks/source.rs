@@ -9,12 +9,12 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode};
-use shared::client::Encryption;
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::{fs, task};
 use shared::limits::JWKS_BYTES_MAX;
-use shared::rt::{fs, task};
 use url::Url;
 
-use crate::fetch::{Failure, Fetched, fetch, host};
+use crate::runtime::fetch::{Failure, Fetched, fetch, host};
 
 /// The value of `--jwks`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use jsonwebtoken::Algorithm;
+use rustidocs_runtime::net::TcpListener;
+use rustidocs_runtime::testing::TempFolder;
+use rustidocs_runtime::testing::certificates::Certificates;
+use rustidocs_runtime::time::Instant;
+use rustidocs_runtime::tls::pem::Identity;
+use rustidocs_runtime::tls::{ClientCertificates, ServerTls, Versions};
 use serde_json::json;
 use shared::limits::JWKS_BYTES_MAX;
-use shared::rt::net::TcpListener;
-use shared::rt::time::Instant;
-use shared::rt::tls::pem::Identity;
-use shared::rt::tls::{ClientCertificates, ServerTls, Versions};
-use shared::testing::TempFolder;
-use shared::testing::certificates::Certificates;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;

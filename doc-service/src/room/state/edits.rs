@@ -3,15 +3,15 @@
 use bytes::Bytes;
 use rustidocs_document::update::Update;
 use rustidocs_document::{Applied, BadUpdate};
+use rustidocs_runtime::time::Instant;
 use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
-use shared::rt::time::Instant;
 
 use super::{Effects, Publication, Room, encoded};
-use crate::outbox::CloseReason;
 use crate::room::echo;
 use crate::room::participants::{Gap, ParticipantId};
 use crate::room::request::{Edit, NOTHING};
+use crate::runtime::outbox::CloseReason;
 
 impl Room {
     /// Drops the answer of a client that may only read. If it has an edit, the client is told once. It stays,

@@ -22,12 +22,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
-use shared::client::document::LogEntry;
+use rustidocs_runtime::client::document::LogEntry;
+use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
 use shared::protocol::message::{split_author, with_author};
 use shared::protocol::state_vector::ClientId;
 use shared::protocol::{Message, StateVector};
-use shared::rt::time::{Duration, Instant};
 
 use super::authorship::Authorship;
 use super::in_flight::{InFlightEdits, PublicationNumber};
@@ -36,9 +36,9 @@ use super::presence::{Announced, Presence};
 use super::request::{NOTHING, Question, Request, Stateless};
 use super::size::DocumentSize;
 use super::unlogged::Unlogged;
-use crate::metrics::Metrics;
-use crate::outbox::{CloseReason, Outbox};
-use crate::save::load::Size;
+use crate::room::save::load::Size;
+use crate::runtime::metrics::Metrics;
+use crate::runtime::outbox::{CloseReason, Outbox};
 
 /// Time between two ticks while the room waits for a client.
 pub(super) const TICK: Duration = Duration::from_millis(100);
@@ -356,7 +356,7 @@ impl Room {
     /// Reports the sizes of all queues, so that the simulation can check their limits.
     #[cfg(feature = "sim")]
     pub(super) fn report_sizes(&self) {
-        use shared::rt::sim::holds;
+        use rustidocs_runtime::sim::holds;
         let (unseen, unsaved) = self.in_flight.held();
         holds("edits not seen", unseen);
         holds("edits not saved", unsaved);

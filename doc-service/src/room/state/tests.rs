@@ -1,14 +1,14 @@
 //! Tests the state machine of a room, without a socket or a cluster.
 
 use rustidocs_document::{Kind, READ_ONLY_CLIENT, text};
+use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::PENDING_UPDATES_MAX;
-use shared::rt::time::{Duration, timeout};
 use yrs::{Doc, Text, Transact, WriteTxn};
 
 use super::*;
-use crate::memory::Memory;
-use crate::outbox::{Frame, Waiting};
 use crate::room::Edit;
+use crate::runtime::outbox::{Frame, Waiting};
+use crate::store::memory::Memory;
 
 /// Highest weight of a document in these tests.
 const WEIGHT_MAX: usize = 1 << 28;
@@ -44,7 +44,7 @@ async fn messages(outbox: &Outbox) -> Result<Vec<Bytes>, CloseReason> {
 fn log(updates: &[Bytes]) -> Vec<LogEntry> {
     updates
         .iter()
-        .map(|update| LogEntry::new(shared::client::document::LogId::START, update.clone()))
+        .map(|update| LogEntry::new(rustidocs_runtime::client::document::LogId::START, update.clone()))
         .collect()
 }
 

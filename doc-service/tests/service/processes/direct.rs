@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use rustidocs_document::TextDocument;
-use shared::client::Client;
-use shared::client::document::{CatchUp, DocumentClient};
-use shared::client::subscription::Event;
+use rustidocs_runtime::client::Client;
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
+use rustidocs_runtime::client::subscription::Event;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::time::{self, Instant, now_ms, timeout};
 use shared::protocol::Message;
-use shared::rt::rng::Rng;
-use shared::rt::time::{self, Instant, now_ms, timeout};
-use shared::testing::wait;
 
 use super::oracle::{BETWEEN_WORDS, Oracle, place};
 use super::typist::apply;

@@ -20,11 +20,11 @@ mod typist;
 use std::sync::Arc;
 use std::thread;
 
-use shared::client::{Address, Client, ClientConfig};
-use shared::rt::rng::{Rng, random_u64};
-use shared::rt::task;
-use shared::rt::time::{Duration, Instant};
-use shared::testing::{Cluster, Service, cases, wait};
+use rustidocs_runtime::client::{Address, Client, ClientConfig};
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::task;
+use rustidocs_runtime::testing::{Cluster, Service, cases, wait};
+use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::support::http;
 use crate::support::resp::{snapshot, stored_text};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
 /// Number of documents.
 pub(crate) const DOCUMENTS: usize = 5;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::thread;
 
-use shared::rt::rng::{Rng, random_u64};
-use shared::testing::machines::Spread;
-use shared::testing::wait;
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::machines::Spread;
+use rustidocs_runtime::testing::wait;
 
 use super::check_windows;
 use super::oracle::{DOCUMENTS, Oracle};

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::thread;
 
 use rustidocs_document::TextDocument;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::protocol::Message;
-use shared::rt::rng::Rng;
-use shared::rt::time::{Duration, Instant, now_ms};
-use shared::testing::wait;
 
 use super::oracle::{BETWEEN_WORDS, Oracle, place};
 use crate::support::blocking::{Gone, Socket};

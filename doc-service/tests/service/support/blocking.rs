@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 use std::net::TcpStream;
 
 use bytes::Bytes;
+use rustidocs_runtime::time::Duration;
 use shared::protocol::{Message, StateVector};
-use shared::rt::time::Duration;
 use tokio_tungstenite::tungstenite::{self, WebSocket};
 
 /// Time limit for a handshake. A service that is stopped accepts connections but does not answer.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use futures_util::{SinkExt, StreamExt};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::Position;
 use serde_json::{Map, Value, json};
-use shared::rt::net::TcpStream;
-use shared::rt::time::{Duration, timeout};
 use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::{WebSocketStream, client_async};
 

@@ -3,8 +3,8 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use rustidocs_runtime::testing::{Service, wait};
 use serde_json::Value;
-use shared::testing::{Service, wait};
 
 /// An answer.
 #[derive(Debug)]

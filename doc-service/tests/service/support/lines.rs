@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, sync_channel};
 
-use shared::testing::wait;
+use rustidocs_runtime::testing::wait;
 
 /// A running program. It ends when this is dropped.
 pub(crate) struct Lines {

@@ -1,9 +1,9 @@
 //! The view of a RESP client, such as redis-cli, on a document.
 
-use shared::client::document::State;
+use rustidocs_runtime::client::document::State;
+use rustidocs_runtime::testing::{Cluster, Wire, wait};
 use shared::names::DocumentId;
 use shared::resp::Value;
-use shared::testing::{Cluster, Wire, wait};
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, ReadTxn, Transact, Update};
 

@@ -1,6 +1,6 @@
 //! A cluster with the service in front of it.
 
-use shared::testing::{Cluster, Service};
+use rustidocs_runtime::testing::{Cluster, Service};
 
 /// A service and its cluster. Both end when this is dropped.
 pub(crate) struct Stage {

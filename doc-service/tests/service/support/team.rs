@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
-use shared::testing::{Cluster, Service};
 
 use super::http::{Answer, send};
 use super::stage::Stage;

@@ -6,8 +6,8 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use ring::hmac;
 use ring::signature::{Ed25519KeyPair, KeyPair};
+use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
-use shared::rt::time::now_ms;
 
 /// The secret of the services in the tests.
 pub(crate) const SECRET: &str = "a secret that the service shares with its host";

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_document::validate;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{Duration, Instant, sleep_until, timeout, timeout_at};
 use shared::protocol::{Message, StateVector};
-use shared::rt::net::TcpStream;
-use shared::rt::time::{Duration, Instant, sleep_until, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::{WebSocketStream, client_async};
 use yrs::updates::decoder::Decode;

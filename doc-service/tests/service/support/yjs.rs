@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use shared::testing::{Script, wait};
+use rustidocs_runtime::testing::{Script, wait};
 
 /// A node process. Most have one Yjs document and its provider (`client.mjs`).
 pub(crate) struct Yjs(Script);

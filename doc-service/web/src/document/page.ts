@@ -44,7 +44,7 @@ export async function showDocument(id: string): Promise<void> {
   const found = await findOrRecall(main, id)
   if (found === null) {
     keyboard.close()
-    if (recall(HAS_SHEET_EDITS) !== null) await (await import('../sheet/journal')).showUndeliverable(main, id)
+    if (recall(HAS_SHEET_EDITS) !== null) await (await import('../sheet/sync/journal')).showUndeliverable(main, id)
     return
   }
   const { rights, info, copy } = found

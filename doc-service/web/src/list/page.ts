@@ -182,7 +182,7 @@ class List {
     if (recall(HAS_SHEET_EDITS) === null) return
     const ids = await sheetEdits.documents()
     if (ids.length === 0) return void keep(HAS_SHEET_EDITS, null)
-    const { titleOf } = await import('../sheet/journal')
+    const { titleOf } = await import('../sheet/sync/journal')
     const links = await Promise.all(ids.map(async id => h('a', { href: pagePath(id) }, await titleOf(id))))
     this.trouble.after(h('div', { class: 'banner unsaved' }, messages.kept.openToSave, ...links))
   }

@@ -269,7 +269,7 @@ export const en = {
     youTyped: (text: string) => `You typed: ${text}`,
     lost: 'The connection was lost. Check your last action: perhaps it was not carried out.',
     torn: (cells: string) => `Somebody sorted or moved rows or columns at the same time. Check the ranges in ${cells}.`,
-    /** By the codes of `doc-service/src/sheet/request.rs`. */
+    /** By the codes of `doc-service/src/replica/view/request.rs`. */
     refusals: {
       gone: 'Somebody deleted this cell meanwhile.',
       no_cell: 'There is no such cell.',

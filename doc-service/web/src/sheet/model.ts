@@ -1,10 +1,10 @@
 // What the page knows of a sheet: the visible cells, the sizes of lines, the selection.
 
-import { Axis } from './axis'
-import { Merges } from './merges'
-import { type Group, placed } from './outline'
+import { Axis } from './grid/axis'
+import { Merges } from './grid/merges'
+import { type Group, placed } from './grid/outline'
 import type { CellRef, Index, ShownCell, ShownFilter, ShownName, ShownPerson, ShownRule, Tab, View } from './protocol'
-import type { At, Cell, Command, Range, Update } from './requests'
+import type { At, Cell, Command, Range, Update } from './sync/requests'
 
 /** Selected cells: the active one, and the opposite corner. */
 export interface Selection {

@@ -1,6 +1,6 @@
 // Addresses of cells as spreadsheets show them.
 
-import type { At } from './requests'
+import type { At } from './sync/requests'
 
 /** The letters of a column: 0 is A, 26 is AA. */
 export function columnName(col: number): string {

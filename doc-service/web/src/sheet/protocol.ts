@@ -1,4 +1,4 @@
-// Generated from the Rust types by `doc-service/src/sheet/typescript_test.rs`. Do not edit.
+// Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.
 
 export type Align = "left" | "center" | "right";
 

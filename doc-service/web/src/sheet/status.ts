@@ -3,7 +3,7 @@
 import { messages } from '../messages'
 import { type Person, person } from '../person'
 import type { Session } from '../session'
-import { explained } from './errors'
+import { explained } from './formula/errors'
 import { type Model, rectangle } from './model'
 import type { Summary } from './protocol'
 

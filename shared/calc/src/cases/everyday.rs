@@ -1,6 +1,6 @@
 //! Random formulas like those of households and small companies. They use the cells of the test tables.
 
-use shared::rt::rng::Rng;
+use rustidocs_runtime::rng::Rng;
 
 /// Generator of formulas.
 pub(super) struct Everyday {

@@ -5,9 +5,9 @@
 
 use std::fmt::Write as _;
 
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::{TempFolder, office};
 use rustidocs_sheet::{InputContext, Typed};
-use shared::rt::rng::{Rng, random_u64};
-use shared::testing::{TempFolder, office};
 
 use super::everyday::Everyday;
 use super::{DATA, read, same, values};
@@ -59,11 +59,11 @@ fn reads_alike(ours: &str, theirs: &str) -> bool {
 fn of_libreoffice(formulas: &[String]) -> Vec<Value> {
     let folder = TempFolder::new("libreoffice");
     let path = folder.path();
-    shared::rt::fs::write(path.join("formulas.fods"), flat_document(formulas)).unwrap();
+    rustidocs_runtime::fs::write(path.join("formulas.fods"), flat_document(formulas)).unwrap();
     // Quoted texts, values as shown, and only the first sheet.
     let filter = "csv:Text - txt - csv (StarCalc):44,34,76,1,,0,true,true,false";
     office::convert(filter, &[&path.join("formulas.fods")], path);
-    let csv = shared::rt::fs::read(path.join("formulas.csv")).unwrap();
+    let csv = rustidocs_runtime::fs::read(path.join("formulas.csv")).unwrap();
     let rows =
         csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(&csv[..]).into_records();
     let values: Vec<Value> =

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 
 use super::EvaluatorClient;

@@ -4,9 +4,10 @@
 use std::fmt::Write;
 use std::sync::Arc;
 
+use rustidocs_sheet::exchange::plain;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::style::Align;
-use rustidocs_sheet::{CellKey, CellRange, Clipboard, Edit, EditError, Sheet, SheetDocument, Style, plain};
+use rustidocs_sheet::{CellKey, CellRange, Clipboard, Edit, EditError, Sheet, SheetDocument, Style};
 
 use crate::value::{Value, Values};
 

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use rustidocs_sheet::format::computed;
-use rustidocs_sheet::rules::{RangeValues, Repeated, StoredRule, Test, Threshold};
+use rustidocs_sheet::style::rules::{RangeValues, Repeated, StoredRule, Test, Threshold};
 use rustidocs_sheet::style::{mixed, rgb};
 use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
 
@@ -183,8 +183,8 @@ fn threshold(at: Threshold, numbers: &[f64], of_formula: Option<f64>) -> Option<
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
-    use rustidocs_sheet::rules::Rule;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
+    use rustidocs_sheet::style::rules::Rule;
     use rustidocs_sheet::{InputContext, SheetDocument};
 
     use super::*;

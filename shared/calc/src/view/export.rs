@@ -1,9 +1,10 @@
 //! Exports sheets with computed values as CSV and JSON for other programs. Numbers have all their digits, and
 //! dates follow ISO 8601.
 
-use rustidocs_sheet::csv::TooSparse;
-use rustidocs_sheet::plain::Origin;
-use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook, csv, json};
+use rustidocs_sheet::exchange::csv::TooSparse;
+use rustidocs_sheet::exchange::plain::Origin;
+use rustidocs_sheet::exchange::{csv, json};
+use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook};
 use shared::limits::CSV_SEPARATOR_BYTES_MAX;
 
 use crate::value::{Value, Values};

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
-use rustidocs_sheet::plain::Origin;
+use rustidocs_sheet::exchange::plain::Origin;
 use rustidocs_sheet::{
     Action, CellKey, Condition, DimensionKey, Filter, InputContext, OwnFilter, OwnFilters, Selection, Sheet,
     Typed, format,
@@ -249,7 +249,7 @@ pub fn read_limit(text: &str, context: &InputContext) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument};
 
     use super::*;

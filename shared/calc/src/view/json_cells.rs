@@ -1,6 +1,6 @@
 //! Cells as values of JSON, for programs that read a sheet or follow its changes.
 
-use rustidocs_sheet::plain::{self, Origin};
+use rustidocs_sheet::exchange::plain::{self, Origin};
 use rustidocs_sheet::{Cell, CellKey, Position, Sheet};
 use serde_json::Value;
 
@@ -56,7 +56,7 @@ mod tests {
     use std::time::Duration;
 
     use proptest::prelude::*;
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::{Axis, SheetDocument};
 
     use super::*;
@@ -65,7 +65,7 @@ mod tests {
     const TYPED: [&str; 7] = ["", "3", "tea", "2026-02-14", "=A1", "=SUM(A1:A3)", "=SEQUENCE(2)"];
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(shared::testing::cases(24, 2_000)))]
+        #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(24, 2_000)))]
 
         #[test]
         fn the_changes_lead_from_one_content_to_the_next(

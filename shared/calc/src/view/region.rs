@@ -134,7 +134,7 @@ impl Values {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::{Action, Filter, SheetDocument};
 
     use super::*;

@@ -202,7 +202,7 @@ fn borders(sheet: &Sheet, key: CellKey) -> Option<Borders> {
 #[cfg(test)]
 mod tests {
     use rustidocs_sheet::SheetDocument;
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
 
     use super::*;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use rustidocs_sheet::search::Query;
+use rustidocs_sheet::data::search::Query;
 use rustidocs_sheet::{Cell, CellKey, Position, Sheet, Workbook};
 
 use crate::value::Values;
@@ -79,9 +79,9 @@ impl Matches {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
-    use rustidocs_sheet::search::Replacement;
-    use rustidocs_sheet::selection::Direction;
+    use rustidocs_sheet::data::search::Replacement;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
+    use rustidocs_sheet::grid::selection::Direction;
     use rustidocs_sheet::{Axis, Filter, Selection, SheetDocument};
 
     use super::*;

@@ -82,7 +82,7 @@ impl Values {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::{Axis, InputContext, Position, Selection, SheetDocument};
 
     use super::*;

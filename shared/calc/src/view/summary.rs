@@ -74,7 +74,7 @@ fn sum(numbers: &[f64]) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::genesis::FIRST_SHEET;
+    use rustidocs_sheet::document::genesis::FIRST_SHEET;
     use rustidocs_sheet::{Position, SheetDocument};
 
     use super::*;

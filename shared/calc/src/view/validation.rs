@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::collections::HashSet;
 
+use rustidocs_sheet::data::validation::{DataValidation, Source};
+use rustidocs_sheet::exchange::plain::Origin;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
-use rustidocs_sheet::plain::Origin;
-use rustidocs_sheet::validation::{DataValidation, Source};
 use rustidocs_sheet::{Cell, CellKey, Position, Typed, Workbook, formula};
 
 use crate::value::{Value, Values};

@@ -1,7 +1,6 @@
 //! Metadata of a document: the hash `doc:{ID}:meta`.
 
 use serde::{Deserialize, Serialize};
-use shared::client::Command;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use shared::resp::Value;
 use utoipa::ToSchema;
@@ -50,7 +49,7 @@ pub struct Meta {
 
 /// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
 /// full memory can add no field.
-pub(super) const LAST_FIELD: &str = "schema";
+pub const LAST_FIELD: &str = "schema";
 
 /// Result of reading the hash.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,28 +92,6 @@ impl Meta {
     /// The options with which the document is loaded.
     pub fn options(&self) -> DocumentOptions {
         DocumentOptions { kind: self.kind, keep_deleted: self.keep_deleted }
-    }
-
-    /// Commands that set every missing field, `created` first. If two callers create a document at the same
-    /// time, one of them sets all fields.
-    pub fn set_missing(&self) -> Vec<Command> {
-        let fields = [
-            ("created", self.created.to_string()),
-            ("kind", self.kind.as_str().to_owned()),
-            ("title", self.title.clone()),
-            ("workspace", self.workspace.clone()),
-            ("modified", self.modified.to_string()),
-            ("schema", self.schema.to_string()),
-        ];
-        let key = self.id.meta_key();
-        let optional = [
-            ("keep_deleted", if self.keep_deleted { "1".to_owned() } else { String::new() }),
-            ("folder", self.folder.clone()),
-            ("changed_by", self.changed_by.clone()),
-            ("sharing", self.sharing.as_ref().map(Sharing::to_json).unwrap_or_default()),
-        ];
-        let fields = fields.into_iter().chain(optional.into_iter().filter(|(_, value)| !value.is_empty()));
-        fields.map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
     }
 }
 

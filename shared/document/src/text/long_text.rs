@@ -4,26 +4,24 @@
 #![allow(clippy::expect_used)]
 
 use bytes::Bytes;
-use shared::rt::rng::Rng;
 
 use crate::TextDocument;
 
 /// Number of people who typed it.
 const PEOPLE: u64 = 26;
 
-/// Returns a text of about `edits` edits in many places, with deletions, as one Yjs update. The same number
-/// always gives the same bytes.
+/// Returns a text of about `edits` edits in many places, with deletions, as one Yjs update. `random_below`
+/// picks the places.
 ///
 /// One person alone would need minutes, because a local edit of yrs walks through all blocks before it.
-pub fn typed(edits: usize) -> Bytes {
-    let mut rng = Rng::from_seed(7);
+pub fn typed(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes {
     let mut whole = TextDocument::new(7).expect("a text");
     for person in 1..=PEOPLE {
         let mut document = TextDocument::new(7 + person).expect("a text");
         let mut at = 0;
         for edit in 0..edits / PEOPLE as usize {
             if edit % 40 == 0 {
-                at = rng.below(document.visible().len() as u64 + 1) as usize;
+                at = random_below(document.visible().len() as u64 + 1) as usize;
             }
             // The next deletion must not remove the line feed.
             let at_once = if edit % 60 == 57 { "\n" } else { ["a", "e", "n", " ", "t", "o"][edit % 6] };

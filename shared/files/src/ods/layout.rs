@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::imported_workbook::{ImportedDimension, ImportedNote, ImportedSheet};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedDimension, ImportedNote, ImportedSheet};
 use rustidocs_sheet::style::is_link;
 use rustidocs_sheet::{Axis, CellRange, Locale, Position, Style};
 use shared::limits::{FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, NOTE_BYTES_MAX, SHEET_CELLS_MAX};

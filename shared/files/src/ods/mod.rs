@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::Cursor;
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{Locale, Position, Style, Typed};
 
 use super::kept_values::keep;

@@ -1,7 +1,7 @@
 //! Formulas, and a workbook that LibreOffice has saved as ods.
 
 use rust_xlsxwriter::{Format, Workbook, XlsxError};
-use shared::testing::{TempFolder, office};
+use rustidocs_runtime::testing::{TempFolder, office};
 
 use super::typed;
 use crate::look_tests::rendered;

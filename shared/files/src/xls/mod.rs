@@ -14,7 +14,7 @@ use std::io::{Cursor, Read};
 
 use calamine::Reader;
 use quick_xml::escape::escape;
-use rustidocs_sheet::imported_workbook::ImportedWorkbook;
+use rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{Locale, Position};
 
 use self::formula::Owner;

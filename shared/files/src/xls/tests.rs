@@ -5,8 +5,8 @@ use rust_xlsxwriter::{
     ConditionalFormatFormula, DataValidation, Format, FormatAlign, FormatBorder, Image, Note, Shape,
     Workbook, Worksheet, XlsxError,
 };
-use rustidocs_sheet::imported_workbook::ImportedChart;
-use shared::testing::{TempFolder, office};
+use rustidocs_runtime::testing::{TempFolder, office};
+use rustidocs_sheet::exchange::imported_workbook::ImportedChart;
 
 use crate::look_tests::rendered;
 use crate::losses::Lost;

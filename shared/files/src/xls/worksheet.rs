@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use calamine::{Data, Range};
 use quick_xml::escape::escape;
-use rustidocs_sheet::address::cell_name;
-use rustidocs_sheet::imported_workbook::ImportedNote;
+use rustidocs_sheet::exchange::imported_workbook::ImportedNote;
+use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{Axis, CellRange, Position};
 use shared::limits::NOTE_BYTES_MAX;
 

@@ -1,7 +1,7 @@
 //! Ranges as files have them.
 
-use rustidocs_sheet::address::Corner;
 use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::grid::address::Corner;
 use rustidocs_sheet::{Axis, CellRange, Position};
 
 /// Reads ranges with spaces between them, such as `$A$1:$B$2 D4 F:F`.

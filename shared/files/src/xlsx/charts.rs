@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{Chart, ChartFormat, ChartLegendPosition, ChartLine, ChartSolidFill, ChartType};
-use rustidocs_sheet::address::column_name;
 use rustidocs_sheet::chart::Series;
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
 use rustidocs_sheet::formula::scan::{Piece, scan};
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
+use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, ChartKind, DataLayout, Stacking, Style, Typed};
 use shared::limits::CHART_SERIES_MAX;
 

@@ -6,7 +6,7 @@ use rust_xlsxwriter::{
     ShapeTextVerticalAlignment, Worksheet,
 };
 use rustidocs_sheet::chart::Picture;
-use rustidocs_sheet::imported_workbook::{ImportedChart, ImportedSheet};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet};
 use rustidocs_sheet::style::{Align, USUAL_SIZE, VerticalAlign};
 use rustidocs_sheet::{Axis, ChartKind, Position, Style};
 use shared::limits::{SHEET_CHARTS_MAX, SHEET_PICTURE_BYTES_MAX};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{FilterCondition, FilterCriteria, Worksheet};
-use rustidocs_sheet::imported_workbook::{ImportedFilter, ImportedSheet};
+use rustidocs_sheet::exchange::imported_workbook::{ImportedFilter, ImportedSheet};
 use rustidocs_sheet::{Axis, Condition, Typed};
 
 use super::address::corners;

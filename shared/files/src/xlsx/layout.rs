@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use quick_xml::events::BytesStart;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension};
-use rustidocs_sheet::outline::Levels;
+use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedDimension};
+use rustidocs_sheet::grid::outline::Levels;
 use rustidocs_sheet::{Axis, CellRange, Position};
 use shared::limits::{
     FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX,

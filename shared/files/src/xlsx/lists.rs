@@ -1,9 +1,9 @@
 //! Lists to choose from, in both directions (ECMA-376 part 1, `dataValidation`).
 
 use rust_xlsxwriter::{DataValidation, DataValidationErrorStyle, Formula, Worksheet};
+use rustidocs_sheet::data::validation::Source;
+use rustidocs_sheet::exchange::imported_workbook::ImportedValidation;
 use rustidocs_sheet::formula::{absolute, shift};
-use rustidocs_sheet::imported_workbook::ImportedValidation;
-use rustidocs_sheet::validation::Source;
 
 use super::address::{corners, ranges};
 use crate::FileError;

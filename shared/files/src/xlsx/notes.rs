@@ -1,7 +1,7 @@
 //! Notes on cells, as Excel has had them since 2007. Its newer conversations are not read.
 
 use rustidocs_sheet::Position;
-use rustidocs_sheet::imported_workbook::ImportedNote;
+use rustidocs_sheet::exchange::imported_workbook::ImportedNote;
 use shared::limits::NOTE_BYTES_MAX;
 
 use crate::FileError;

@@ -5,8 +5,10 @@ use std::io::Cursor;
 
 use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::rules::{Operand, Test};
+use rustidocs_sheet::exchange::imported_workbook::{
+    ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
+};
+use rustidocs_sheet::style::rules::{Operand, Test};
 use rustidocs_sheet::{Axis, Locale, Position, Style, Typed};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 

@@ -7,7 +7,7 @@ use rust_xlsxwriter::{
     ConditionalFormatType, ConditionalFormatValue, Formula, Worksheet, XlsxError,
 };
 use rustidocs_sheet::formula::{absolute, shift};
-use rustidocs_sheet::rules::{Operand, Rule, Stop, Test, Threshold};
+use rustidocs_sheet::style::rules::{Operand, Rule, Stop, Test, Threshold};
 use rustidocs_sheet::style::{Border, BorderLine, Borders};
 use rustidocs_sheet::{CellRange, Position, Style};
 use shared::limits::SHEET_RULES_MAX;

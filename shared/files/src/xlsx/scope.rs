@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::address::Reference;
 use rustidocs_sheet::formula::absolute;
 use rustidocs_sheet::formula::convert::{push_sheet_name, seen_from};
 use rustidocs_sheet::formula::scan::{Piece, bracketed_len, scan};
 use rustidocs_sheet::formula::structured;
+use rustidocs_sheet::grid::address::Reference;
 use rustidocs_sheet::{Position, Table};
 
 use super::formula;

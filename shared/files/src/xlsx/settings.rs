@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use rust_xlsxwriter::{Url, Worksheet, XlsxError};
-use rustidocs_sheet::imported_workbook::ImportedSheet;
+use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::style::is_link;
 use rustidocs_sheet::{CellRange, Position, Style};
 

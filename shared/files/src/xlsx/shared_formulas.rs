@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use calamine::XlsxFormulaMetadata;
 use rustidocs_sheet::Position;
+use rustidocs_sheet::exchange::imported_workbook::ImportedCell;
 use rustidocs_sheet::formula::shift;
-use rustidocs_sheet::imported_workbook::ImportedCell;
 
 /// The shared formulas of one sheet.
 #[derive(Default)]

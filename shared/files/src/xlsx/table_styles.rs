@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use rustidocs_sheet::imported_workbook::ImportedSheet;
+use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::style::{Border, Borders};
 use rustidocs_sheet::{CellRange, Position, Style, Table};
 

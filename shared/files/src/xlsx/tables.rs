@@ -1,8 +1,8 @@
 //! Tables in both directions (ECMA-376 part 1, 18.5.1.2).
 
 use rust_xlsxwriter::{TableColumn, TableStyle, Worksheet};
-use rustidocs_sheet::imported_workbook::ImportedSheet;
-use rustidocs_sheet::names::is_usable_name;
+use rustidocs_sheet::data::names::is_usable_name;
+use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::{Style, Table};
 use shared::limits::{SHEET_CELLS_MAX, TABLE_COLS_MAX, TABLES_MAX};
 

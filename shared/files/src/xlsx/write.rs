@@ -6,9 +6,11 @@ use std::io::{Cursor, Read, Write};
 use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
 use rustidocs_calc::{Value, Values};
 use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::exchange::imported_workbook::{
+    ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
+};
 use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::structured;
-use rustidocs_sheet::imported_workbook::{ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook};
 use rustidocs_sheet::{Axis, CellRange, Position, Sheet, SheetId, Typed, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
 use zip::write::SimpleFileOptions;

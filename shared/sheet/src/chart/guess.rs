@@ -3,8 +3,8 @@
 use shared::limits::CHART_CELLS_MAX;
 
 use super::{ChartKind, DataLayout};
-use crate::cell::Cell;
 use crate::format::{NumberFormat, NumberKind};
+use crate::grid::cell::Cell;
 use crate::{CellRange, Sheet};
 
 /// Most rows and columns that are looked at to tell names from values.

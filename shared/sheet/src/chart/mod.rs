@@ -33,11 +33,11 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
-use super::cell_map::CellKey;
-use super::dimension::{Dimension, DimensionKey};
-use super::range::{CellRange, Position};
 use super::style::Style;
 use super::workbook::Sheet;
+use crate::grid::cell_map::CellKey;
+use crate::grid::dimension::{Dimension, DimensionKey};
+use crate::grid::range::{CellRange, Position};
 
 pub(super) mod guess;
 

@@ -12,11 +12,12 @@ use super::cells::shared_key;
 use super::charts::properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
+use crate::data::validation::{DataValidation, Source};
+use crate::document::read;
 use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
 use crate::formula::{self, REF_ERROR};
-use crate::rules::{Entry, KEY};
-use crate::validation::{DataValidation, Source};
-use crate::{Cell, Change, Dimension, DimensionKey, Edit, Order, Sheet, SheetDocument, SheetId, key, read};
+use crate::style::rules::{Entry, KEY};
+use crate::{Cell, Change, Dimension, DimensionKey, Edit, Order, Sheet, SheetDocument, SheetId, key};
 
 /// What lies on a sheet, by its ids.
 pub(super) struct Attached {
@@ -334,8 +335,8 @@ fn corners(here: &Sheet, range: CellRange) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::genesis::FIRST_SHEET;
-    use crate::rules::{Rule, Test};
+    use crate::document::genesis::FIRST_SHEET;
+    use crate::style::rules::{Rule, Test};
     use crate::{Action, AuthorId, Axis, ChartAction};
 
     fn at(name: &str) -> Position {

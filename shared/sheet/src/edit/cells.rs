@@ -9,11 +9,12 @@ use yrs::Map;
 use super::inherited::inherited;
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
-use crate::cell::{Cell, keeps_text};
+use crate::document::read;
 use crate::entry::Typed;
 use crate::format::{NumberFormat, NumberKind};
+use crate::grid::cell::{Cell, keeps_text};
 use crate::style::Style;
-use crate::{CellKey, Change, Edit, Sheet, SheetDocument, formula, key, read};
+use crate::{CellKey, Change, Edit, Sheet, SheetDocument, formula, key};
 
 impl SheetDocument {
     /// Enters typed text into a cell. The first formula in an empty column of a table fills that column. A

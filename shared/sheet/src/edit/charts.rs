@@ -8,7 +8,8 @@ use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::chart::guess::Guess;
 use crate::chart::{self, ChartAction, ChartChange, ChartKind, Series, USUAL_SIZE};
-use crate::{Edit, Sheet, SheetDocument, formula, read};
+use crate::document::read;
+use crate::{Edit, Sheet, SheetDocument, formula};
 
 /// Rows between two charts of the same table.
 const ROWS_BETWEEN: usize = 14;
@@ -205,7 +206,7 @@ mod tests {
     use shared::protocol::StateVector;
 
     use super::*;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
     use crate::{Action, Axis, Chart, ChartKind, DataLayout};
 
     fn at(name: &str) -> Position {

@@ -12,9 +12,9 @@ use super::cells::{as_share, shared_key};
 use super::merges::{carried, merges_in};
 use super::moving::Cut;
 use super::{CellRange, EditError, Position};
-use crate::cell::Cell;
 use crate::entry::Typed;
-use crate::pasted::{Table, TooLarge};
+use crate::exchange::pasted::{Table, TooLarge};
+use crate::grid::cell::Cell;
 use crate::style::Style;
 use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, formula};
 

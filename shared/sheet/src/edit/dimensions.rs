@@ -7,10 +7,11 @@ use shared::limits::{FROZEN_LINES_MAX, SHEET_LINES_AT_ONCE_MAX};
 use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn, TransactionMut};
 
 use super::{Axis, EditError};
-use crate::dimension::DimensionKey;
+use crate::data::validation::DataValidation;
+use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
-use crate::validation::DataValidation;
-use crate::{Cell, Edit, SHEETS, SheetDocument, Table, growth, key, read};
+use crate::grid::dimension::DimensionKey;
+use crate::{Cell, Edit, SHEETS, SheetDocument, Table, key};
 
 pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";

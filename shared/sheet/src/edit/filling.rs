@@ -4,8 +4,8 @@ use shared::limits::SHEET_CELLS_MAX;
 
 use super::clipboard::{check_length, filled};
 use super::{CellRange, EditError, Position};
+use crate::data::series::{Given, Series};
 use crate::entry::Typed;
-use crate::series::{Given, Series};
 use crate::style::Style;
 use crate::{Edit, Sheet, SheetDocument, formula};
 

@@ -6,8 +6,8 @@ use shared::limits::{FILTER_BYTES_MAX, SHEET_LINES_AT_ONCE_MAX, SHEET_SIZE_RUNS_
 use yrs::Any;
 
 use super::{Axis, EditError};
-use crate::dimension::{Dimension, DimensionKey};
-use crate::filter::{Filter, OwnFilters};
+use crate::data::filter::{Filter, OwnFilters};
+use crate::grid::dimension::{Dimension, DimensionKey};
 use crate::{Edit, SheetDocument};
 
 /// New attributes of lines. `None` removes one.

@@ -10,8 +10,9 @@ use yrs::{Any, Map};
 
 use super::merges::filled;
 use super::{Axis, CellRange, EditError, Position};
+use crate::document::read;
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
-use crate::{Cell, DimensionKey, Edit, SheetDocument, Typed, key, read};
+use crate::{Cell, DimensionKey, Edit, SheetDocument, Typed, key};
 
 /// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
@@ -262,7 +263,7 @@ fn lines_of(text: &str, room: f64) -> usize {
 mod tests {
     use super::*;
     use crate::Position;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
 
     fn range(from: &str, to: &str) -> CellRange {
         CellRange::between(Position::named(from).unwrap(), Position::named(to).unwrap())

@@ -15,20 +15,21 @@ use yrs::{Any, Map};
 use super::cells::shared_key;
 use super::{Axis, EditError};
 use crate::action::DimensionRange;
-use crate::cell::Cell;
+use crate::data::names::is_usable_name;
+use crate::data::notes;
+use crate::data::validation::Source;
+use crate::document::read::{self, ALL};
 use crate::entry::Typed;
-use crate::formula::convert::push_sheet_name;
-use crate::formula::scan::{Piece, scan};
-use crate::imported_workbook::{
+use crate::exchange::imported_workbook::{
     ImportedCell, ImportedChart, ImportedDimension, ImportedFilter, ImportedNote, ImportedSheet,
     ImportedValidation, ImportedWorkbook,
 };
-use crate::names::is_usable_name;
-use crate::read::{self, ALL};
-use crate::validation::Source;
+use crate::formula::convert::push_sheet_name;
+use crate::formula::scan::{Piece, scan};
+use crate::grid::cell::Cell;
 use crate::{
     CellRange, ChartChange, Edit, Filter, Position, Sheet, SheetDocument, SheetId, Style, Workbook, formula,
-    key, notes,
+    key,
 };
 
 /// Approximate length of an entry of a map in an update, without its key and text, bytes.

@@ -8,11 +8,11 @@ use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 use shared::limits::SHEET_TAKEN_FORMATS_MAX;
 
-use crate::address::Reference;
-use crate::cell::Cell;
 use crate::format::{NumberFormat, NumberKind};
 use crate::formula::scan::{self, scan};
 use crate::formula::stored::{Piece, StoredPart, StoredReference, pieces};
+use crate::grid::address::Reference;
+use crate::grid::cell::Cell;
 use crate::{CellKey, CellRange, Dimension, Sheet, Workbook};
 
 /// Stands for the first reference of a formula, and the next characters for the others. They are private-use
@@ -60,7 +60,8 @@ pub(super) fn inherited(typed: &str, workbook: &Workbook, sheet: &Sheet) -> Opti
 
 /// Returns the format of the first number in a range.
 fn look_of(sheet: &Sheet, target: &Reference) -> InheritedFormat {
-    let corner = |part: Option<crate::address::Part>, usual: usize| part.map_or(usual, |part| part.position);
+    let corner =
+        |part: Option<crate::grid::address::Part>, usual: usize| part.map_or(usual, |part| part.position);
     let last = target.last.unwrap_or(target.first);
     let (first_row, last_row) = (corner(target.first.row, 0), corner(last.row, usize::MAX - 1));
     let (first_col, last_col) = (corner(target.first.col, 0), corner(last.col, usize::MAX - 1));
@@ -380,7 +381,7 @@ fn duration(one: &str, other: &str) -> InheritedFormat {
 mod tests {
     use std::borrow::Cow;
 
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
     use crate::{CellRange, Position, SheetDocument};
 
     #[test]

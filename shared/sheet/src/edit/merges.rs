@@ -8,7 +8,8 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::moving::Cut;
 use super::{CellRange, EditError, Position};
-use crate::{CellKey, Edit, Merges, Sheet, SheetDocument, key, read};
+use crate::document::read;
+use crate::{CellKey, Edit, Merges, Sheet, SheetDocument, key};
 
 impl SheetDocument {
     /// Merges the cells of a range into one. It keeps the first content, and formulas follow it. The other
@@ -161,7 +162,7 @@ pub(super) fn filled(sheet: &Sheet, range: CellRange) -> Vec<Position> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()

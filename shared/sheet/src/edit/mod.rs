@@ -49,10 +49,10 @@ use rustidocs_document::guard::Broken;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::SheetDocument;
-use super::dimension::Axis;
-use super::range::{CellRange, Position};
 use super::workbook::Sheet;
 use crate::formula::FormulaError;
+use crate::grid::dimension::Axis;
+use crate::grid::range::{CellRange, Position};
 
 /// Reasons why an edit is refused. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

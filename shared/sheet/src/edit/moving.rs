@@ -12,11 +12,12 @@ use super::cells::shared_key;
 use super::clipboard::filled;
 use super::merges::{carried, merges_in};
 use super::{CellRange, EditError, Position};
-use crate::cell::Cell;
+use crate::data::notes;
+use crate::data::validation::Source;
 use crate::formula::REF_ERROR;
 use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
-use crate::validation::Source;
-use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument, SheetId, notes};
+use crate::grid::cell::Cell;
+use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument, SheetId};
 
 /// Cut cells, given by the ids of their rows and columns. So they are found even if others move them
 /// meanwhile.

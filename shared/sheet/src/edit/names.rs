@@ -4,8 +4,8 @@ use shared::limits::SHEET_NAMES_MAX;
 use yrs::Map;
 
 use super::{CellRange, EditError};
+use crate::data::names::is_usable_name;
 use crate::formula::stored::with_sheet;
-use crate::names::is_usable_name;
 use crate::{Edit, SheetDocument, Table, formula};
 
 impl SheetDocument {

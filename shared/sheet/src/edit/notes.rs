@@ -7,8 +7,9 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
-use crate::validation::{DataValidation, Source};
-use crate::{Edit, SheetDocument, formula, notes};
+use crate::data::notes;
+use crate::data::validation::{DataValidation, Source};
+use crate::{Edit, SheetDocument, formula};
 
 impl SheetDocument {
     /// Writes the part of a person in the note of a cell. An empty text removes it.
@@ -138,7 +139,7 @@ impl SheetDocument {
 mod tests {
     use super::*;
     use crate::Axis;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()

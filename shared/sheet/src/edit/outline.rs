@@ -1,4 +1,4 @@
-//! Groups of rows or columns, see [`outline`](crate::outline).
+//! Groups of rows or columns, see [`outline`](crate::grid::outline).
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use yrs::Any;
 
 use super::{Axis, EditError, Position};
 use crate::action::DimensionRange;
-use crate::outline::Levels;
+use crate::grid::outline::Levels;
 use crate::{CellKey, Edit, Sheet, SheetDocument};
 
 impl SheetDocument {
@@ -126,7 +126,7 @@ impl Sheet {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
     use crate::{Action, CellRange};
 
     fn rows(at: usize, count: usize) -> DimensionRange {

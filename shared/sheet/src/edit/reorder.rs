@@ -29,10 +29,10 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::dimensions::{put_before, put_in_order};
 use super::{Axis, CellRange, EditError, Position};
-use crate::address::{Corner, Part, Reference};
-use crate::cell::Cell;
+use crate::data::notes::{self, Note};
 use crate::entry::Typed;
-use crate::notes::{self, Note};
+use crate::grid::address::{Corner, Part, Reference};
+use crate::grid::cell::Cell;
 use crate::style::Style;
 use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula};
 

@@ -4,9 +4,9 @@ use shared::limits::{CELL_TEXT_BYTES_MAX, LONG_MESSAGE_BYTES_MAX};
 
 use super::cells::as_share;
 use super::{EditError, Position};
-use crate::cell::{Cell, keeps_text};
+use crate::data::search::{Matcher, Replacement};
 use crate::entry::Typed;
-use crate::search::{Matcher, Replacement};
+use crate::grid::cell::{Cell, keeps_text};
 use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, Workbook, formula};
 
 impl SheetDocument {
@@ -103,8 +103,8 @@ impl Workbook {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::genesis::FIRST_SHEET;
-    use crate::search::Query;
+    use crate::data::search::Query;
+    use crate::document::genesis::FIRST_SHEET;
 
     fn at(name: &str) -> Position {
         Position::named(name).unwrap()

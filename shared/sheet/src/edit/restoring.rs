@@ -10,7 +10,8 @@ use yrs::{Any, Array, Map, MapRef, Out, ReadTxn, TransactionMut};
 
 use super::dimensions::{DELETED, attributes, order};
 use super::{Axis, EditError};
-use crate::{Edit, SheetDocument, key, read};
+use crate::document::read;
+use crate::{Edit, SheetDocument, key};
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 

@@ -15,7 +15,8 @@ use yrs::{Any, Array, Map, MapRef, TransactionMut};
 use super::dimensions::{DELETED, attributes, order};
 use super::undo::used_lines;
 use super::{Axis, EditError};
-use crate::{Change, Edit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key, read};
+use crate::document::read;
+use crate::{Change, Edit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key};
 
 /// What they have done to the rows or the columns of a sheet.
 struct Lines<'a> {
@@ -216,7 +217,7 @@ mod tests {
     use rustidocs_document::{Document, DocumentOptions, Kind};
 
     use super::*;
-    use crate::genesis::FIRST_SHEET;
+    use crate::document::genesis::FIRST_SHEET;
     use crate::{CellRange, Position};
 
     const GUEST: Origin = Origin::By(1);

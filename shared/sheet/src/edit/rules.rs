@@ -6,8 +6,9 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
-use crate::rules::{Entry, KEY, Operand, Rule, StoredRule, with_offsets};
-use crate::{Edit, Position, SheetDocument, formula, key, read};
+use crate::document::read;
+use crate::style::rules::{Entry, KEY, Operand, Rule, StoredRule, with_offsets};
+use crate::{Edit, Position, SheetDocument, formula, key};
 
 impl SheetDocument {
     /// Adds a rule of conditional formats after all others.

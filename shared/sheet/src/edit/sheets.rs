@@ -5,8 +5,9 @@ use yrs::{Any, Map};
 
 use super::EditError;
 use super::dimensions::base36;
-use crate::genesis::make_sheet;
-use crate::{Edit, SHEETS, SheetChange, SheetDocument, SheetId, key, read};
+use crate::document::genesis::make_sheet;
+use crate::document::read;
+use crate::{Edit, SHEETS, SheetChange, SheetDocument, SheetId, key};
 
 impl SheetDocument {
     /// Adds a sheet after the others, and returns its id. Without a name, it gets a free one.

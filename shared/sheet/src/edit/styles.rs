@@ -7,7 +7,7 @@ use yrs::Map;
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError};
-use crate::read::{self, ALL};
+use crate::document::read::{self, ALL};
 use crate::style::Style;
 use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, key};
 

@@ -1,7 +1,7 @@
 //! Tests typing into formatted cells, pasting, and moving.
 
 use super::*;
-use crate::genesis::FIRST_SHEET;
+use crate::document::genesis::FIRST_SHEET;
 use crate::{Cell, Edit, InputContext, Locale, format};
 
 struct Fixture {

@@ -16,8 +16,9 @@ use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 
 use super::dimensions::order;
 use super::{Axis, EditError};
-use crate::undo_stacks::{Reordering, UndoEntry};
-use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, key, read};
+use crate::document::read;
+use crate::document::undo_stacks::{Reordering, UndoEntry};
+use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, key};
 
 impl SheetDocument {
     /// Undoes the last of the author's own edits.

@@ -8,7 +8,7 @@ use super::check::check;
 use super::scan::{self, Piece};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
 use super::{FormulaError, REF_ERROR, structured};
-use crate::address::{Corner, Part, Reference};
+use crate::grid::address::{Corner, Part, Reference};
 use crate::{CellRange, Dimension, Position, Sheet, Workbook};
 
 /// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A

@@ -6,7 +6,7 @@ use shared::limits::FORMULA_BYTES_MAX;
 
 use super::scan::{Piece, scan_unfinished};
 use super::stored::{StoredCorner, StoredPart, StoredReference};
-use crate::address::{Corner, Part, Reference};
+use crate::grid::address::{Corner, Part, Reference};
 use crate::{CellRange, Sheet, SheetId, Workbook};
 
 /// Number of colours for the references of a formula. With more references, the colours repeat.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::FormulaError;
 use super::stored::{CLOSE, OPEN};
-use crate::address::Reference;
+use crate::grid::address::Reference;
 
 /// A piece of a typed formula.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use super::scan::{bracketed_len, is_word, quoted_len};
 use super::{REF_ERROR, refer};
-use crate::address::column_name;
+use crate::grid::address::column_name;
 use crate::{CellRange, Position, Sheet, Table, Workbook};
 
 /// Letters that have `'` before them in the name of a column.

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::genesis::FIRST_SHEET;
+use crate::document::genesis::FIRST_SHEET;
 use crate::{Axis, Position, SheetDocument, Workbook};
 
 fn sheet() -> SheetDocument {
@@ -129,7 +129,7 @@ proptest! {
 
     #[test]
     fn moving_there_and_back_changes_nothing(row in 10..50usize, col in 5..20usize, rows in -9..9isize, cols in -4..4isize) {
-        let formula = format!("=SUM({}:$C$3)+1", crate::address::cell_name(row, col));
+        let formula = format!("=SUM({}:$C$3)+1", crate::grid::address::cell_name(row, col));
         let there = shift(&formula, rows, cols).unwrap();
         prop_assert_eq!(shift(&there, -rows, -cols).unwrap(), formula);
     }

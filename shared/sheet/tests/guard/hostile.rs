@@ -8,10 +8,10 @@ use rustidocs_document::guard::*;
 use rustidocs_document::update::wrap::{Exceptions, wrap};
 use rustidocs_document::update::{BadUpdate, Bounds, Update};
 use rustidocs_document::{Kind, TextDocument, text};
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_runtime::testing::cases;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument};
 use shared::protocol::lib0::{write_byte_string, write_number};
-use shared::testing::cases;
 use yrs::updates::decoder::Decode;
 use yrs::{Array, Doc, GetString, Map, ReadTxn, Text, Transact, WriteTxn, XmlFragment};
 

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use doc_service::save::load;
+use doc_service::room::save::load;
 use rustidocs_document::{Kind, text};
-use shared::client::document::DocumentClient;
-use shared::client::{Client, Command};
+use rustidocs_runtime::client::document::DocumentClient;
+use rustidocs_runtime::client::{Client, Command};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 use turmoil::net::TcpStream;

@@ -7,8 +7,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use rustidocs_runtime::sim::Host;
 use shared::limits::TRANSFERS_SHOWN_MAX;
-use shared::rt::sim::Host;
 use tokio::time::{sleep, timeout};
 
 use crate::world::{DESKS, NODES, World};

@@ -2,7 +2,7 @@
 //! are equal.
 
 use proptest::prelude::*;
-use shared::testing::cases;
+use rustidocs_runtime::testing::cases;
 
 use super::shards::Shards;
 

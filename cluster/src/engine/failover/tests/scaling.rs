@@ -1,7 +1,7 @@
 //! The cost of gossip and failover as a cluster grows. With `--nocapture`, these tests print the rows of the
 //! table in `docs/SCALING.md`. Clusters of 50 and 100 nodes are part of a deep run only.
 
-use shared::testing::cases;
+use rustidocs_runtime::testing::cases;
 
 use super::shards::Shards;
 use crate::engine::tests::traffic::Traffic;

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use persistence::StoreId;
+use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
-use shared::rt::rng::Rng;
 
 use super::transfers::Moving;
 use crate::engine::Effect;

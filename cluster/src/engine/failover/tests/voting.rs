@@ -50,7 +50,7 @@ fn say(shards: &mut Shards, sender: usize, message: Message) -> Vec<Effect> {
         sender: shards.network.id(sender),
         message,
     };
-    let (now, mut rng) = (shards.now(), shared::rt::rng::Rng::from_seed(1));
+    let (now, mut rng) = (shards.now(), rustidocs_runtime::rng::Rng::from_seed(1));
     shards.network.engines[VOTER].handle(event, now, &mut rng)
 }
 

@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use rustidocs_runtime::time::{self, Duration};
 use shared::node_id::NodeId;
 use shared::resp::write;
-use shared::rt::time::{self, Duration};
 use shared::slot::Slot;
 
 use super::{Args, Done, Reply, SessionContext, bus, endpoint};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use rustidocs_runtime::time;
 use shared::node_id::NodeId;
 use shared::resp::write;
-use shared::rt::time;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::OwnedSemaphorePermit;

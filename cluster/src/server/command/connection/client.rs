@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use shared::rt::time::{Duration, Instant};
+use rustidocs_runtime::time::{Duration, Instant};
 
 use super::{list, proxy, tracking};
 use crate::command::{Args, CommandError, CommandSpec, Reply, flag};

@@ -1,6 +1,6 @@
 //! ACL: shows users and their refusals. The subcommands that change users are in `users`.
 
-use shared::rt::rng;
+use rustidocs_runtime::rng;
 
 use super::users;
 use crate::acl::catalog::CATEGORIES;

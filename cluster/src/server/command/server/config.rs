@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::rt::fs;
+use rustidocs_runtime::fs;
 
 use super::users;
 use crate::command::{Args, CommandError, Reply};

@@ -4,7 +4,7 @@
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
 
-use shared::rt::time::Instant;
+use rustidocs_runtime::time::Instant;
 
 use super::replication;
 use crate::acl::log::Denied;
@@ -75,7 +75,7 @@ macro_rules! lines {
 
 fn server(node: &Node) -> Vec<(String, String)> {
     let config = node.config();
-    let uptime_s = shared::rt::time::now_ms().saturating_sub(node.started_ms) / 1_000;
+    let uptime_s = rustidocs_runtime::time::now_ms().saturating_sub(node.started_ms) / 1_000;
     lines! {
         "redis_version" => REDIS_VERSION,
         "rustidocs_version" => env!("CARGO_PKG_VERSION"),
@@ -86,7 +86,7 @@ fn server(node: &Node) -> Vec<(String, String)> {
         "process_supervised" => node.settings().get("supervised").unwrap_or_default(),
         "run_id" => format!("{:016x}{:016x}{:08x}", node.proxy.run, node.started_ms, std::process::id()),
         "tcp_port" => if node.port == 0 { config.tls.port } else { node.port },
-        "server_time_usec" => shared::rt::time::now_us(),
+        "server_time_usec" => rustidocs_runtime::time::now_us(),
         "uptime_in_seconds" => uptime_s,
         "uptime_in_days" => uptime_s / 86_400,
         "io_threads_active" => node.workers.len(),

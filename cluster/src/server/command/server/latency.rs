@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use shared::rt::time::Duration;
+use rustidocs_runtime::time::Duration;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::latency::History;

@@ -2,8 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
+use rustidocs_runtime::time::{self as clock, Duration};
 use shared::resp::write;
-use shared::rt::time::{self as clock, Duration};
 use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, Reply};

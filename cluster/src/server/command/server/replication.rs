@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use persistence::{Generation, History, Offsets};
+use rustidocs_runtime::time::{self, Duration};
 use shared::epoch::Epoch;
 use shared::resp::write;
-use shared::rt::time::{self, Duration};
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;

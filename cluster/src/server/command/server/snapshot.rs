@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use rustidocs_runtime::time;
 use shared::limits::PARTITIONS;
-use shared::rt::time;
 use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, Reply};

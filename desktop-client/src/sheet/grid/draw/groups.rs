@@ -3,7 +3,7 @@
 use relm4::gtk;
 use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::outline::Group;
+use rustidocs_sheet::grid::outline::Group;
 
 use super::super::marks::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};

@@ -1,8 +1,8 @@
 //! What a chart shows: names and numbers, read from the cells.
 
-use rustidocs_sheet::address::column_name;
 use rustidocs_sheet::chart::{self, Picture};
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
+use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{
     CellKey, CellRange, Chart, ChartKind, Locale, Position, Sheet, Stacking, Style, Workbook, formula, style,
 };

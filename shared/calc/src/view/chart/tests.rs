@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::genesis::FIRST_SHEET;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{
     Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
 };

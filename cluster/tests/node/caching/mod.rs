@@ -1,0 +1,9 @@
+//! The node as a cache: expiry, eviction and client-side caching.
+
+mod compression;
+mod eviction;
+mod expiring;
+mod hot_keys;
+mod invalidation;
+mod near_cache;
+mod tracking;

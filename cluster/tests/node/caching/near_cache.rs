@@ -1,0 +1,94 @@
+//! The near cache of `rustidocs_runtime::client`, on our nodes and on redis-server.
+
+use rustidocs_runtime::client::{Client, Command, NearCache};
+use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::time::{Duration, timeout};
+
+use crate::clustering::proxy::tag_at;
+use crate::support::server::Server;
+
+fn run(url: &str, test: impl AsyncFnOnce(Client, NearCache)) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let client = Client::connect_url(url).await.unwrap();
+        test(client.clone(), NearCache::new(client, 1 << 20)).await;
+    });
+}
+
+async fn set(client: &Client, key: &str, value: &str) {
+    client.call(Command::new("SET").key(key).arg(value).idempotent()).await.unwrap();
+}
+
+async fn get(cache: &NearCache, key: &str) -> String {
+    cache.get(key).await.unwrap().map_or("missing".into(), |value| String::from_utf8_lossy(&value).into())
+}
+
+/// Reads a key until it comes from memory.
+async fn warm(cache: &NearCache, key: &str) {
+    let before = cache.hits();
+    wait::until_async("the key is cached", || async {
+        cache.get(key).await.is_ok() && cache.hits() > before
+    })
+    .await;
+}
+
+#[test]
+fn values_come_from_memory_and_none_is_stale_after_a_sync() {
+    let (folder, ours) = (TempFolder::new("near"), Server::start(&["--io-threads", "2"]));
+    let redis = Node::redis(folder.path(), &[]);
+    for node in [&ours.node, &redis] {
+        run(&node.url(), async |client, cache| {
+            assert_eq!(get(&cache, "k").await, "missing");
+            for number in (0..200).map(|number: u32| number.to_string()) {
+                // A read races with each write.
+                tokio::join!(get(&cache, "k"), set(&client, "k", &number));
+                cache.sync().await;
+                assert_eq!(get(&cache, "k").await, number);
+            }
+            warm(&cache, "k").await;
+            // This blocks the only thread, so the push is still in the socket when `sync` begins.
+            node.wire().call(&["FLUSHALL"]);
+            cache.sync().await;
+            assert_eq!(get(&cache, "k").await, "missing");
+            node.wire().call(&["RPUSH", "list", "a"]);
+            assert!(cache.get("list").await.unwrap_err().to_string().starts_with("WRONGTYPE"));
+        });
+    }
+}
+
+#[test]
+fn nothing_is_served_from_a_node_that_is_silent_or_has_hung_up() {
+    let server = Server::start(&[]);
+    run(&server.node.url(), async |client, cache| {
+        set(&client, "k", "old").await;
+        warm(&cache, "k").await;
+        server.node.process().unwrap().pause();
+        let waits = || async { timeout(Duration::from_millis(50), cache.get("k")).await.is_err() };
+        let began = std::time::Instant::now();
+        wait::until_async("the lease has ended", waits).await;
+        assert!(began.elapsed() < Duration::from_secs(4), "the lease ends before the connection does");
+        server.node.process().unwrap().resume();
+
+        warm(&cache, "k").await;
+        let mut other = server.connect();
+        other.say("CLIENT KILL TYPE normal");
+        other.say("SET k new");
+        cache.sync().await;
+        assert_eq!(get(&cache, "k").await, "new");
+        warm(&cache, "k").await;
+    });
+}
+
+#[test]
+fn the_cache_follows_a_failover() {
+    let mut cluster = crate::clustering::proxy::with_replicas();
+    let key = tag_at(&cluster, 1);
+    run(&cluster.url(), async |client, cache| {
+        set(&client, &key, "old").await;
+        warm(&cache, &key).await;
+        cluster.node_mut(1).kill();
+        set(&client, &key, "new").await;
+        assert_eq!(get(&cache, &key).await, "new");
+        warm(&cache, &key).await;
+    });
+}

@@ -1,0 +1,208 @@
+//! CLIENT TRACKING: a client learns of the next change of each key that it has read.
+
+use rustidocs_runtime::testing::cluster::Cluster;
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::wait;
+use shared::slot::Slot;
+
+use crate::clustering::proxy::{OPTIONS, raw, tag_at};
+use crate::commands::databases::check;
+use crate::conformance::scripts::alike;
+use crate::replication::{in_sync, primary, replica_of};
+use crate::resharding::manual::id;
+use crate::support::raw::Raw;
+use crate::support::server::Server;
+
+fn tracking(port: u16) -> Raw {
+    let mut client = Raw::connect(port, true);
+    assert_eq!(client.say("CLIENT TRACKING ON"), "+OK");
+    client
+}
+
+#[track_caller]
+fn is_told(client: &mut Raw, key: &str) {
+    assert_eq!(format!("{:?}", client.read()), format!(">[$invalidate, *[${key}]]"));
+}
+
+#[test]
+fn pushes_are_those_of_redis() {
+    alike(
+        &[],
+        "a ? HELLO 3
+         a CLIENT TRACKING ON
+         a CLIENT TRACKINGINFO
+         a GET k
+         b SET k 1
+         a <
+         b SET k 2
+         a PING
+         a MGET k other
+         a CLIENT TRACKING ON
+         b EXPIRE k 1000
+         a <
+         b HSET other f v
+         a <
+         a MULTI
+         a HGET other f
+         a EXEC
+         b DEL other
+         a <
+         a CLIENT GETREDIR
+         a CLIENT TRACKING OFF",
+    );
+}
+
+#[test]
+fn expiry_eviction_and_an_own_write_are_changes() {
+    let server = Server::start(&["--maxmemory-policy", "allkeys-random"]);
+    let (mut client, mut other) = (tracking(server.node.port()), server.connect());
+    assert_eq!(server.number("clients", "tracking_clients"), 1);
+    client.call_all(&[&["SET", "k", "v", "PX", "200"][..], &["GET", "k"]]);
+    is_told(&mut client, "k");
+    client.say("GET k");
+    assert_eq!(client.say("SET k v"), "+OK");
+    is_told(&mut client, "k");
+    for change in [&["SWAPDB 0 1"][..], &["CONFIG SET maxmemory 1", "SET other v"]] {
+        other.say("SET k v");
+        assert_eq!(client.say("GET k"), "$v");
+        change.iter().for_each(|line| drop(other.say(line)));
+        is_told(&mut client, "k");
+    }
+}
+
+#[test]
+fn options_and_their_errors_are_those_of_redis() {
+    alike(
+        &[],
+        "a ? HELLO 3
+         a CLIENT CACHING YES
+         a CLIENT TRACKING ON PREFIX a
+         a CLIENT TRACKING ON BCAST OPTIN
+         a CLIENT TRACKING ON OPTIN OPTOUT
+         a CLIENT TRACKING ON REDIRECT 99999
+         a CLIENT TRACKING ON BCAST PREFIX a PREFIX b NOLOOP
+         a CLIENT TRACKING ON BCAST PREFIX ab
+         a CLIENT TRACKING ON
+         a CLIENT TRACKINGINFO
+         a SET a1 own
+         b SELECT 1
+         b MSET a{t}1 1 c{t} 1 a{t}2 1
+         a <
+         b FLUSHDB
+         a <
+         a CLIENT TRACKING OFF
+         a CLIENT TRACKING ON OPTIN
+         a CLIENT TRACKING ON OPTOUT
+         a CLIENT CACHING NO
+         a CLIENT CACHING YES
+         a CLIENT TRACKINGINFO
+         a MULTI
+         a GET in
+         a EXEC
+         a GET out
+         b MSET out 1 in 1
+         a <
+         a MULTI
+         a CLIENT CACHING YES
+         a GET in
+         a EXEC
+         a GET out
+         b MSET out 2 in 2
+         a <
+         a CLIENT TRACKING OFF
+         a MULTI
+         a CLIENT TRACKING ON OPTOUT
+         a SET own 1
+         a GET own
+         a EXEC
+         a PING
+         b SET own 2
+         a <
+         a CLIENT CACHING NO
+         a GET out
+         a GET in
+         b MSET out 3 in 3
+         a <
+         a GET in
+         b FLUSHALL
+         a <
+         a PING",
+    );
+}
+
+#[test]
+fn noloop_hides_only_the_own_changes() {
+    let server = Server::start(&[]);
+    let (mut client, mut other) = (tracking(server.node.port()), server.connect());
+    check(&mut client, "CLIENT TRACKING ON NOLOOP → +OK\nMULTI → +OK\nSET k v → +QUEUED\nGET k → +QUEUED");
+    check(&mut client, "EXEC → *[+OK, $v]\nLLEN to → :0\nPING → +PONG");
+    other.say("SET k w");
+    is_told(&mut client, "k");
+    other.send_line("BLMOVE from to LEFT LEFT 0");
+    wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
+    assert_eq!(client.say("LPUSH from x"), ":1");
+    is_told(&mut client, "to");
+}
+
+#[test]
+fn a_subscriber_gets_the_messages_for_another_client() {
+    let server = Server::start(&["--tracking-table-max-keys", "2"]);
+    let (mut client, mut subscriber) = (Raw::connect(server.node.port(), true), server.connect());
+    let id = subscriber.say("CLIENT ID");
+    subscriber.say("SUBSCRIBE __redis__:invalidate");
+    assert_eq!(client.say(&format!("CLIENT TRACKING ON REDIRECT {}", &id[1..])), "+OK");
+    assert_eq!(client.say("CLIENT GETREDIR"), id);
+    for (lines, keys) in [
+        (["GET k", "SET k v"], "*[$k]"),
+        (["GET k", "FLUSHALL"], "$null"),
+        (["GET {t}a", "MGET {t}b {t}c"], "*[${t}a]"),
+    ] {
+        lines.iter().for_each(|line| drop(client.say(line)));
+        assert_eq!(format!("{:?}", subscriber.read()), format!("*[$message, $__redis__:invalidate, {keys}]"));
+    }
+    wait::until("the table has shrunk", || server.number("stats", "tracking_total_keys") == 2);
+    assert_eq!(client.say(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
+    wait::until("the subscriber is gone", || server.number("clients", "pubsub_clients") == 0);
+    client.say("SET {t}b v");
+    assert_eq!(format!("{:?}", client.read()), format!(">[$tracking-redir-broken, {id}]"));
+    assert!(client.say("CLIENT TRACKINGINFO").contains("broken_redirect"));
+    let line = client.say("CLIENT INFO");
+    assert!(line.contains(" flags=tR ") && line.contains(&format!(" redir={} ", &id[1..])), "{line}");
+}
+
+#[test]
+fn a_replica_broadcasts_what_its_primary_changes() {
+    let server = primary();
+    let replica = replica_of(&server);
+    in_sync(&server, &replica);
+    let mut client = Raw::connect(replica.node.port(), true);
+    assert_eq!(client.say("CLIENT TRACKING ON BCAST"), "+OK");
+    for change in ["SET k v", "FLUSHALL"] {
+        server.connect().say(change);
+        is_told(&mut client, "k");
+    }
+}
+
+#[test]
+fn reset_ends_the_tracking() {
+    let server = Server::start(&[]);
+    let mut client = tracking(server.node.port());
+    client.say("GET k");
+    assert_eq!(client.say("RESET"), "+RESET");
+    server.connect().say("SET k v");
+    assert_eq!(client.say("PING"), "+PONG");
+}
+
+#[test]
+fn a_slot_that_leaves_voids_its_keys_and_reads_are_not_forwarded() {
+    let cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+    let key = tag_at(&cluster, 0);
+    let mut client = tracking(cluster.node(0).port());
+    assert_eq!(client.say(&format!("GET {key}")), "_");
+    let (slot, target) = (Slot::of_key(key.as_bytes()), id(&mut cluster.node(1).wire()));
+    for node in [1, 0] {
+        assert_eq!(raw(cluster.node(node)).say(&format!("CLUSTER SETSLOT {slot} NODE {target}")), "+OK");
+    }
+    is_told(&mut client, &key);
+    assert!(client.say(&format!("GET {key}")).starts_with("-MOVED"));
+}

@@ -1,0 +1,126 @@
+//! Writes that depend on the present value: `SET … IFEQ` and its relatives, DELIFEQ, DELEX, DIGEST.
+
+use rustidocs_runtime::testing::{Node, TempFolder, binary};
+
+use crate::support::raw::Raw;
+use crate::support::server::Server;
+
+/// Requests with their replies. Each runs when `k` is the string `a`, `l` is a list, and `no` is missing. The
+/// first column names who replies the same: Redis 8.8, Valkey 9.1, or neither. The last is the reply of MGET
+/// for `k` and `no` afterwards.
+const REPLIES: &str = "
+RV | SET k b IFEQ a                     | +OK        | $b, $null
+RV | SET k b ifeq x                     | $null      | $a, $null
+RV | SET k b IFEQ x GET                 | $a         | $a, $null
+RV | SET k b GET IFEQ a EX 100          | $a         | $b, $null
+RV | SET no b IFEQ a                    | $null      | $a, $null
+RV | SET l b IFEQ a                     | -WRONGTYPE | $a, $null
+RV | SET k b IFEQ                       | -ERR syntax error | $a, $null
+RV | SET k b XX IFEQ a                  | -ERR syntax error | $a, $null
+RV | SET k b IFEQ a IFNE x              | -ERR syntax error | $a, $null
+V  | SET k b IFEQ a NX                  | -ERR syntax error | $a, $null
+V  | SET k b IFEQ x IFEQ a              | -ERR syntax error | $a, $null
+RV | SET k b IFEQ x EX 0                | -ERR invalid expire time | $a, $null
+R  | SET k b IFNE a                     | $null      | $a, $null
+R  | SET k b IFNE x                     | +OK        | $b, $null
+R  | SET no b IFNE x                    | +OK        | $a, $b
+R  | SET k b IFDEQ e6c632b61e964e1f     | +OK        | $b, $null
+R  | SET k b IFDEQ E6C632B61E964E1F     | +OK        | $b, $null
+R  | SET k b IFDEQ 0000000000000000     | $null      | $a, $null
+R  | SET no b IFDEQ e6c632b61e964e1f    | $null      | $a, $null
+R  | SET k b IFDNE e6c632b61e964e1f     | $null      | $a, $null
+R  | SET k b IFDNE 0000000000000000     | +OK        | $b, $null
+R  | SET no b IFDNE 0000000000000000    | +OK        | $a, $b
+R  | SET k b IFDNE e6c6                 | -ERR must be exactly 16 | $a, $null
+-  | SET k b IFDNE e6c6 GET             | -ERR must be exactly 16 | $a, $null
+-  | SET k b IFDNE zzzzzzzzzzzzzzzz     | -ERR must be exactly 16 | $a, $null
+R  | DIGEST k                           | $e6c632b61e964e1f | $a, $null
+R  | DIGEST no                          | $null      | $a, $null
+R  | DIGEST l                           | -WRONGTYPE | $a, $null
+V  | DELIFEQ k a                        | :1         | $null, $null
+V  | DELIFEQ k x                        | :0         | $a, $null
+V  | DELIFEQ no a                       | :0         | $a, $null
+V  | DELIFEQ l a                        | -WRONGTYPE | $a, $null
+R  | DELEX k                            | :1         | $null, $null
+R  | DELEX l                            | :1         | $a, $null
+R  | DELEX k IFEQ a                     | :1         | $null, $null
+R  | DELEX k IFEQ x                     | :0         | $a, $null
+R  | DELEX k IFNE a                     | :0         | $a, $null
+R  | DELEX k IFNE x                     | :1         | $null, $null
+R  | DELEX no IFNE x                    | :0         | $a, $null
+R  | DELEX k IFDEQ e6c632b61e964e1f     | :1         | $null, $null
+R  | DELEX k IFDNE e6c632b61e964e1f     | :0         | $a, $null
+R  | DELEX k IFDEQ e6c6                 | -ERR must be exactly 16 | $a, $null
+R  | DELEX l IFEQ a                     | -ERR Key should be of string type | $a, $null
+R  | DELEX k IFEQ                       | -ERR wrong number of arguments for 'delex' | $a, $null
+R  | DELEX k IF a                       | -ERR Invalid condition | $a, $null
+-  | DELEX no IF a                      | -ERR Invalid condition | $a, $null
+";
+
+/// Checks the rows whose first column has this text.
+fn check(client: &mut Raw, who: &str) {
+    for row in REPLIES.trim().lines() {
+        let [same, request, reply, after] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
+            panic!("{row}")
+        };
+        if same.contains(who) {
+            client.call_all(&[&["FLUSHALL"][..], &["SET", "k", "a"], &["RPUSH", "l", "a"]]);
+            let said = client.say(request);
+            assert!(said == reply || reply.starts_with('-') && said.starts_with(reply), "{request}: {said}");
+            assert_eq!(client.say("MGET k no"), format!("*[{after}]"), "{request}");
+        }
+    }
+}
+
+/// Debian's redis-server lacks these commands. `cargo xtask test --other-servers` brings servers with them.
+#[test]
+fn replies_are_those_of_redis_and_valkey() {
+    let server = Server::start(&[]);
+    check(&mut server.connect(), "");
+    let Some(program) = binary::other_server() else { return };
+    let folder = TempFolder::new("conditions");
+    let other = Node::redis(folder.path(), &[]);
+    let (mut ours, mut other) = (server.connect(), Raw::connect(other.port(), false));
+    if program.ends_with("valkey-server") {
+        return check(&mut other, "V");
+    }
+    check(&mut other, "R");
+    // XXH3 has several algorithms, by the length.
+    for length in (0..300).chain([5_000, 100_000]) {
+        let value = "0123456789".repeat(length / 10 + 1);
+        let requests = [&["SET", "k", &value[..length]][..], &["DIGEST", "k"]];
+        assert_eq!(ours.call_all(&requests), other.call_all(&requests), "{length} bytes");
+    }
+}
+
+#[test]
+fn clients_that_race_lose_no_update() {
+    let server = Server::start(&["--io-threads", "2"]);
+    server.connect().say("SET n 0");
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| {
+                let (mut client, mut added) = (server.connect(), 0);
+                while added < 100 {
+                    let old: u32 = client.say("GET n")[1..].parse().unwrap();
+                    added += u32::from(client.say(&format!("SET n {} IFEQ {old}", old + 1)) == "+OK");
+                }
+            });
+        }
+    });
+    assert_eq!(server.connect().say("GET n"), "$400");
+}
+
+#[test]
+fn the_outcome_of_a_condition_survives_a_kill() {
+    let mut server = Server::start(&["--appendonly", "yes"]);
+    let mut client = server.connect();
+    for line in ["MSET a 1 b 1 c 1 d 1", "SET a 2 IFEQ 1", "DELIFEQ b 1", "DELEX c IFNE 2", "DELEX d IFEQ 2"]
+    {
+        client.say(line);
+    }
+    assert_eq!(client.say("WAITAOF 1 0 0"), "*[:1, :0]");
+    server.node.kill();
+    server.node.start();
+    assert_eq!(server.connect().say("MGET a b c d"), "*[$2, $null, $null, $1]");
+}

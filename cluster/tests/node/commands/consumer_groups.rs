@@ -1,0 +1,389 @@
+//! Consumer groups of streams: their replies, consumers that wait, and their state on other nodes and disks.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use rustidocs_runtime::rng::random_u64;
+use rustidocs_runtime::testing::cluster::Cluster;
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Node, TempFolder, binary, wait};
+use shared::slot::Slot;
+
+use crate::clustering::proxy::{self, info, raw, tag_at};
+use crate::commands::databases::check;
+use crate::conformance::scripts::alike;
+use crate::conformance::templates::{Generator, groups};
+use crate::durability::recovery::{SAVED, kill_and_start};
+use crate::replication::{in_sync, primary, replica_of, rewrite};
+use crate::support::raw::{Frame, Raw};
+use crate::support::server::Server;
+
+/// The streams of the templates. They lie in different slots.
+const STREAMS: [&str; 2] = ["j0", "j1"];
+
+fn seed() -> u64 {
+    let seed = std::env::var("DIFFERENTIAL_SEED").map_or_else(|_| random_u64(), |text| text.parse().unwrap());
+    println!("DIFFERENTIAL_SEED={seed}");
+    seed
+}
+
+/// Removes the fields with these names, and their values, from a reply.
+fn without(mut frame: Frame, names: &[&str]) -> Frame {
+    let named = |item: &Frame| names.iter().any(|name| item.text == name.as_bytes());
+    while let Some(at) = frame.items.iter().step_by(2).position(named) {
+        frame.items.drain(2 * at..2 * at + 2);
+    }
+    frame.items = frame.items.into_iter().map(|item| without(item, names)).collect();
+    frame
+}
+
+/// Clears the times in a reply. That of a pending entry is the last number but one.
+fn timeless(frame: &mut Frame) {
+    if let [id, .., time, deliveries] = &mut frame.items[..]
+        && [id.kind, time.kind, deliveries.kind] == ['$', ':', ':']
+    {
+        time.text.clear();
+    }
+    for at in 1..frame.items.len() {
+        let is_time =
+            [&b"idle"[..], b"inactive", b"seen-time", b"active-time"].contains(&&*frame.items[at - 1].text);
+        if is_time && frame.items[at].text != b"-1" {
+            frame.items[at].text.clear();
+        }
+    }
+    frame.items.iter_mut().for_each(timeless);
+}
+
+/// Debian's Redis 7.0 creates a consumer only when it gets an entry, and miscounts `entries-read` after a
+/// deletion. `cargo xtask test --other-servers` compares these too, with Valkey.
+#[test]
+fn replies_to_random_commands_are_those_of_redis_and_valkey() {
+    let other_server = binary::other_server();
+    let valkey = other_server.as_ref().is_some_and(|program| program.ends_with("valkey-server"));
+    if other_server.is_some() && !valkey {
+        return;
+    }
+    let mut left_out = vec!["radix-tree-keys", "radix-tree-nodes"];
+    left_out.extend(["entries-read", "lag", "inactive", "active-time"].iter().filter(|_| !valkey));
+    let (folder, seed) = (TempFolder::new("groups"), seed());
+    let (server, other) = (Server::start(&[]), Node::redis(folder.path(), &[]));
+    let (mut generator, mut differences) = (Generator::new(seed, groups::TEMPLATES), BTreeMap::new());
+    for round in 0..if valkey { 60 } else { 10 } {
+        let mut clients = [&server.node, &other].map(|node| Raw::connect(node.port(), round % 2 == 1));
+        for client in &mut clients {
+            client.call_all(&[&["FLUSHALL"][..], &["RPUSH", "list", "a"]]);
+        }
+        for words in std::iter::repeat_with(|| generator.command()).take(400) {
+            let delivers = [&b"xreadgroup"[..], b"xclaim", b"xautoclaim"].contains(&&*words[0]);
+            let [ours, theirs] = clients.each_mut().map(|client| {
+                for key in STREAMS.iter().filter(|_| delivers && !valkey) {
+                    client.call(&[b"XGROUP", &b"CREATECONSUMER"[..], key.as_bytes(), &words[2], &words[3]]);
+                }
+                let mut reply = without(client.call(&words), &left_out);
+                timeless(&mut reply);
+                if valkey && reply.kind == '-' {
+                    // Our errors have the words of Redis 7.0.
+                    reply.text.truncate(4);
+                }
+                reply
+            });
+            if ours != theirs {
+                let line = words.join(&b' ').escape_ascii().to_string();
+                differences
+                    .entry(words[0].clone())
+                    .or_insert(format!("{line}\n ours  {ours:?}\n other {theirs:?}"));
+                break;
+            }
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.into_values().collect::<Vec<_>>().join("\n"));
+}
+
+/// Everything about a stream that the log must keep.
+fn state(client: &mut Raw, key: &str) -> String {
+    let full = client.call(&["XINFO", "STREAM", key, "FULL", "COUNT", "0"]);
+    format!("{:?}", without(full, &["seen-time", "radix-tree-keys", "radix-tree-nodes"]))
+}
+
+fn states(server: &Server) -> [String; 2] {
+    STREAMS.map(|key| state(&mut server.connect(), key))
+}
+
+#[test]
+fn groups_reach_a_replica_and_survive_a_kill_with_their_times() {
+    let mut generator = Generator::new(seed(), groups::TEMPLATES);
+    let mut primary = primary();
+    let mut write = |server: &Server| {
+        let mut client = server.connect();
+        client.call_all(&std::iter::repeat_with(|| generator.command()).take(700).collect::<Vec<_>>());
+        // This transaction has two slots.
+        for line in ["MULTI", "XGROUP CREATE j1 last 0", "XREADGROUP GROUP g0 c0 STREAMS j0 j1 > 0", "EXEC"] {
+            client.say(line);
+        }
+        assert_eq!(client.say("WAITAOF 1 0 0").get(..4), SAVED.get(..4));
+    };
+    write(&primary);
+    rewrite(&primary);
+    let replica = replica_of(&primary);
+    in_sync(&primary, &replica);
+    assert_eq!(states(&replica), states(&primary), "from a base");
+    write(&primary);
+    in_sync(&primary, &replica);
+    let before = states(&primary);
+    assert_eq!(states(&replica), before, "from the log");
+    kill_and_start(&mut primary);
+    assert_eq!(states(&primary), before);
+}
+
+#[test]
+fn a_large_delivery_is_logged_and_counted_and_an_empty_poll_is_not_logged() {
+    let mut server = primary();
+    let mut client = server.connect();
+    client.call_all(&vec![["XADD", "s", "*", "u", "v"]; 2_500]);
+    client.say("XGROUP CREATE s g 0");
+    let memory = |client: &mut Raw| client.say("MEMORY USAGE s")[1..].parse::<u64>().unwrap();
+    let empty = memory(&mut client);
+    client.say("XREADGROUP GROUP g c STREAMS s >");
+    assert!(memory(&mut client) > empty + 2_500 * 64);
+    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    let logged = server.number("replication", "master_repl_offset");
+    assert_eq!(client.say("XREADGROUP GROUP g c STREAMS s >"), "*null[]");
+    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(server.number("replication", "master_repl_offset"), logged);
+    let before = state(&mut client, "s");
+    client = kill_and_start(&mut server);
+    assert_eq!(state(&mut client, "s"), before);
+    assert!(client.say("XDELIVERED s g c 1 1 0-0 0 1").starts_with("-ERR unknown command"));
+    assert_eq!(client.say("XGROUP DELCONSUMER s g c"), ":2500");
+    assert!(memory(&mut client) <= empty);
+    client.say("CONFIG SET maxmemory 1");
+    assert!(client.say("XGROUP CREATE s other 0").starts_with("-OOM"));
+    assert_eq!(client.say("XGROUP DESTROY s g"), ":1");
+}
+
+#[test]
+fn lag_and_the_last_entry_are_told_and_what_another_primary_sends_is_taken() {
+    let server = Server::start(&[]);
+    let mut client = server.connect();
+    client.call_all(&["1", "2", "3", "4", "5"].map(|id| ["XADD", "s", id, "u", "v"]));
+    assert_eq!(client.say("XREAD COUNT 3 STREAMS s no + +"), "*[*[$s, *[*[$5-0, *[$u, $v]]]]]");
+    for (line, read_and_lag) in [
+        ("XGROUP CREATE s g 0", "$null, $lag, :5"),
+        ("XCLAIM s g c 0 1-0 TIME 1000 RETRYCOUNT 7 FORCE JUSTID LASTID 1-0", "$null, $lag, :4"),
+        ("XGROUP SETID s g 1-0 ENTRIESREAD 1", ":1, $lag, :4"),
+        ("XREADGROUP GROUP g c COUNT 1 NOACK STREAMS s >", ":2, $lag, :3"),
+        ("XDEL s 3", ":2, $lag, $null"),
+        ("XREADGROUP GROUP g c NOACK STREAMS s >", ":5, $lag, :0"),
+        ("XTRIM s MINID 4", ":5, $lag, :0"),
+        ("XGROUP SETID s g 2", "$null, $lag, $null"),
+        ("XGROUP SETID s g 3", "$null, $lag, :2"),
+    ] {
+        client.say(line);
+        let groups = client.say("XINFO GROUPS s");
+        assert!(groups.ends_with(&format!("$entries-read, {read_and_lag}]]")), "{line}: {groups}");
+    }
+    assert!(state(&mut client, "s").contains("$pending, *[*[$1-0, $c, :1000, :7]]"));
+}
+
+/// A replica of the other server gets the same commands as its file.
+#[test]
+fn the_append_only_file_of_another_server_gives_the_groups_that_it_loads_itself() {
+    let folder = TempFolder::new("groups-file");
+    let options = "--appendonly yes --aof-use-rdb-preamble no --enable-debug-command yes";
+    let other = Node::redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
+    let (server, mut generator) = (Server::start(&[]), Generator::new(seed(), groups::TEMPLATES));
+    let (mut ours, mut theirs) = (server.connect(), raw(&other));
+    let files = String::from_utf8(theirs.call(&["CONFIG", "GET", "dir"]).items.remove(1).text).unwrap();
+    for rewrites in [false, true] {
+        theirs.call_all(&std::iter::repeat_with(|| generator.command()).take(600).collect::<Vec<_>>());
+        if rewrites {
+            theirs.say("BGREWRITEAOF");
+            wait::until("the file is rewritten", || {
+                info(&other, "aof_rewrites") != "0" && info(&other, "aof_rewrite_in_progress") == "0"
+            });
+        }
+        assert_eq!(theirs.say("DEBUG LOADAOF"), "+OK");
+        ours.say("FLUSHALL");
+        let manifest = fs::read_to_string(format!("{files}/appendonlydir/appendonly.aof.manifest")).unwrap();
+        for line in manifest.lines().filter(|line| !line.ends_with("type h")) {
+            let file =
+                fs::read_to_string(format!("{files}/appendonlydir/{}", line.split(' ').nth(1).unwrap()));
+            // Redis 8 adds an option to XADD and XTRIM that changes nothing. No word has a line break.
+            for request in file.unwrap().split("\r\n*") {
+                let words: Vec<_> =
+                    request.lines().skip(2).step_by(2).filter(|it| *it != "KEEPREF").collect();
+                if !words.is_empty() {
+                    let reply = ours.call(&words);
+                    assert_ne!(reply.kind, '-', "{words:?}: {reply:?}");
+                }
+            }
+        }
+        for key in STREAMS {
+            let [ours, theirs] = [&mut ours, &mut theirs].map(|client| {
+                let full = client.call(&["XINFO", "STREAM", key, "FULL", "COUNT", "0"]);
+                let mut groups = full.items.into_iter().last().unwrap();
+                // Redis 7.0 creates no consumer for the claim of a deleted entry.
+                for group in groups.items.iter_mut().filter(|_| binary::other_server().is_none()) {
+                    let has_entries = |consumer: &Frame| !consumer.items.last().unwrap().items.is_empty();
+                    group.items.last_mut().unwrap().items.retain(has_entries);
+                }
+                format!("{:?}", without(groups, &["seen-time", "active-time", "lag", "nacked-count"]))
+            });
+            assert_eq!(ours, theirs, "{key}, rewritten: {rewrites}");
+        }
+    }
+}
+
+#[test]
+fn groups_belong_to_their_database_and_replies_name_keys_as_the_client_does() {
+    let mut server = primary();
+    let (mut client, mut consumer) = (server.connect(), server.connect());
+    check(
+        &mut client,
+        "XGROUP CREATE s other $ MKSTREAM → +OK
+         SELECT 3 → +OK
+         XGROUP CREATE s g $ MKSTREAM → +OK
+         XPENDING s other → -NOGROUP No such key 's' or
+         XINFO CONSUMERS s other → -NOGROUP No such consumer group 'other' for key name 's'
+         PFADD count a b → :1
+         PFMERGE all count → +OK
+         PFCOUNT all → :2",
+    );
+    consumer.say("SELECT 3");
+    let mut waits = |line: &str| {
+        consumer.send_line("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+        wait::until("the consumer waits", || info(&server.node, "blocked_clients") == "1");
+        client.say(line);
+        format!("{:?}", consumer.read())
+    };
+    assert_eq!(waits("XADD s 1 u v"), "*[*[$s, *[*[$1-0, *[$u, $v]]]]]");
+    assert_eq!(waits("SWAPDB 3 4"), "-UNBLOCKED the stream key no longer exists");
+    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    check(
+        &mut kill_and_start(&mut server),
+        "XPENDING s g → -NOGROUP
+         SELECT 4 → +OK
+         XREADGROUP GROUP g c STREAMS s 0 → *[*[$s, *[*[$1-0
+         PFCOUNT all → :2",
+    );
+}
+
+/// A client that waits with this request, as the last of `count`.
+fn waiting(node: &Node, count: usize, line: &str) -> Raw {
+    let mut client = raw(node);
+    client.send_line(line);
+    wait::until("the client waits", || info(node, "blocked_clients") == count.to_string());
+    client
+}
+
+#[test]
+fn each_entry_goes_to_one_waiting_consumer_of_each_group_and_stays_pending_after_a_kill() {
+    let mut server = primary();
+    let mut client = server.connect();
+    for line in ["XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATE s h $", "XGROUP CREATE t h $ MKSTREAM"] {
+        client.say(line);
+    }
+    let mut first = waiting(&server.node, 1, "XREADGROUP GROUP g first BLOCK 0 STREAMS s >");
+    let mut second = waiting(&server.node, 2, "XREADGROUP GROUP g second BLOCK 0 STREAMS s >");
+    let mut other = waiting(&server.node, 3, "XREADGROUP GROUP h other BLOCK 0 STREAMS t s > >");
+    let entry = |id: &str| format!("*[*[$s, *[*[${id}, *[$u, $v]]]]]");
+    client.say("XADD s 1 u v");
+    assert_eq!([first.read(), other.read()].map(|reply| format!("{reply:?}")), [entry("1-0"), entry("1-0")]);
+    client.say("XADD s 2 u v");
+    assert_eq!(format!("{:?}", second.read()), entry("2-0"));
+    assert_eq!(second.say("WAITAOF 1 0 0"), SAVED);
+    let before = state(&mut client, "s");
+    client = kill_and_start(&mut server);
+    assert_eq!(state(&mut client, "s"), before);
+    assert_eq!(client.say("XPENDING s g"), "*[:2, $1-0, $2-0, *[*[$first, $1], *[$second, $1]]]");
+}
+
+#[test]
+fn a_waiting_consumer_learns_that_its_stream_or_group_is_gone() {
+    let server = Server::start(&[]);
+    let mut client = server.connect();
+    let gone = "-UNBLOCKED the stream key no longer exists";
+    for (line, reply) in [
+        ("DEL s", gone),
+        ("SET s text", gone),
+        ("PEXPIRE s 1", gone),
+        ("RENAME s away", gone),
+        ("SUNIONSTORE s set", gone),
+        ("FLUSHALL", gone),
+        ("XGROUP DESTROY s g", "-NOGROUP"),
+        ("RENAME plain s", "-NOGROUP"),
+        ("RENAME full s", "*[*[$s, *[*[$1-0"),
+    ] {
+        let setup = "FLUSHALL|XGROUP CREATE s g $ MKSTREAM|SADD set m|XADD plain 1 u v|COPY plain full|XGROUP CREATE full g 0";
+        setup.split('|').for_each(|line| drop(client.say(line)));
+        let mut consumer = waiting(&server.node, 1, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+        client.say(line);
+        let said = format!("{:?}", consumer.read());
+        assert!(said.starts_with(reply), "{line}: {said}");
+    }
+}
+
+#[test]
+fn a_consumer_that_is_woken_in_vain_keeps_its_timeout() {
+    let server = Server::start(&[]);
+    let mut client = server.connect();
+    client.call_all(&STREAMS.map(|key| ["XGROUP", "CREATE", key, "g", "$", "MKSTREAM"]));
+    let mut consumer = server.connect();
+    consumer.send_line("XREADGROUP GROUP g c BLOCK 500 STREAMS j0 j1 > >");
+    wait::until("the timeout passes", || {
+        client.say("XADD j0 MAXLEN 0 * u v");
+        !consumer.is_silent_for(std::time::Duration::from_millis(5))
+    });
+    assert_eq!(consumer.read().text, b"null");
+}
+
+#[test]
+fn changes_of_groups_are_events_and_fail_no_transaction_as_in_redis() {
+    let events = "b <\n".repeat(8);
+    alike(
+        &["--notify-keyspace-events", "KAn"],
+        &format!(
+            "b SUBSCRIBE __keyspace@0__:s
+             a XGROUP CREATE s g $ MKSTREAM
+             a XADD s 1 u v
+             a WATCH s
+             a XREADGROUP GROUP g first STREAMS s >
+             a XCLAIM s g second 0 1
+             a XACK s g 1
+             a XGROUP SETID s g 0
+             a XGROUP DELCONSUMER s g first
+             a XGROUP DESTROY s g
+             a MULTI
+             a EXEC
+             a COMMAND GETKEYS XREADGROUP GROUP streams c STREAMS a b > >
+             {events}"
+        ),
+    );
+}
+
+#[test]
+fn a_consumer_waits_through_the_proxy_while_its_slot_moves() {
+    let cluster = Cluster::with_options(Program::Ours, 2, 0, &proxy::OPTIONS);
+    let (key, from, to) = (tag_at(&cluster, 0), cluster.node(0), cluster.node(1));
+    let mut client = raw(to);
+    for line in
+        ["XGROUP CREATE K streams $ MKSTREAM", "XADD K 1 u v", "XREADGROUP GROUP streams c STREAMS K >"]
+    {
+        let reply = client.say(&line.replace(" K ", &format!(" {key} ")));
+        assert!(!reply.starts_with('-'), "{line}: {reply}");
+    }
+    let mut consumer = raw(to);
+    consumer.send_line(&format!("XREADGROUP GROUP streams c BLOCK 0 STREAMS {key} >"));
+    wait::until("the owner has the consumer", || info(from, "blocked_clients") == "1");
+    let before = state(&mut client, &key);
+    let (slot, id) = (Slot::of_key(key.as_bytes()), client.say("CLUSTER MYID"));
+    assert_eq!(
+        raw(from).say(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {}", &id[1..])),
+        "+OK"
+    );
+    wait::until("the slot has moved", || info(from, "blocked_clients") == "0");
+    assert_eq!(state(&mut client, &key), before);
+    client.say(&format!("XADD {key} 2 u v"));
+    assert_eq!(format!("{:?}", consumer.read()), format!("*[*[${key}, *[*[$2-0, *[$u, $v]]]]]"));
+    assert_eq!(client.say(&format!("XACK {key} streams 1 2")), ":2");
+}

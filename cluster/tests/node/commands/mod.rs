@@ -1,0 +1,14 @@
+//! Command families, beyond what the random comparison with Redis covers.
+
+mod conditions;
+mod consumer_groups;
+pub(crate) mod databases;
+mod dumps;
+mod field_expiry;
+mod hyperloglogs;
+mod lua;
+mod notifications;
+mod scanning;
+mod sorting;
+mod transactions;
+mod waiting;

@@ -1,0 +1,152 @@
+//! The replies of COMMAND, and the errors for a wrong number of arguments.
+
+use rustidocs_runtime::testing::{Node, TempFolder};
+use std::collections::BTreeMap;
+
+use crate::conformance::scripts::alike;
+use crate::support::raw::{Frame, Raw};
+use crate::support::server::Server;
+
+/// Fields with texts. Ours have texts of their own.
+const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
+
+/// Commands with options that Redis 7.0 lacks.
+const NEWER: &[&str] = &["bitcount", "geosearch", "geosearchstore", "hscan", "zrank", "zrevrank", "zscan"];
+
+/// The arity of each command without subcommands, by name.
+fn arities(client: &mut Raw) -> BTreeMap<String, i64> {
+    let rows = client.call(&["COMMAND"]).items.into_iter();
+    let plain = rows.filter(|row| row.items[9].items.is_empty());
+    plain.map(|row| (text(&row.items[0]), text(&row.items[1]).parse().unwrap())).collect()
+}
+
+fn text(frame: &Frame) -> String {
+    String::from_utf8_lossy(&frame.text).into_owned()
+}
+
+/// A reply without texts. Sets and maps are sorted.
+fn normal(frame: &Frame) -> String {
+    let mut items: Vec<String> = match frame.kind {
+        '%' => {
+            let told = frame.items.chunks(2).filter(|pair| !TEXTS.contains(&&*text(&pair[0])));
+            told.map(|pair| format!("{} {}", text(&pair[0]), normal(&pair[1]))).collect()
+        }
+        _ => frame.items.iter().map(normal).collect(),
+    };
+    if matches!(frame.kind, '%' | '~') {
+        items.sort();
+    }
+    format!("{}{}{items:?}", frame.kind, text(frame))
+}
+
+/// The replies of COMMAND and COMMAND DOCS for each command and subcommand, by name. Subcommands are listed
+/// only by themselves.
+fn told(client: &mut Raw) -> BTreeMap<String, (String, String)> {
+    let names: Vec<_> = client.call(&["COMMAND", "LIST"]).items.iter().map(text).collect();
+    let mut told = BTreeMap::new();
+    for name in names {
+        let mut row = client.call(&["COMMAND", "INFO", &name]).items.remove(0);
+        row.items.truncate(9);
+        let mut docs = client.call(&["COMMAND", "DOCS", &name]).items.remove(1);
+        let members = docs.items.iter().position(|item| item.text == b"subcommands");
+        docs.items.truncate(members.unwrap_or(docs.items.len()));
+        told.insert(name, (normal(&row), normal(&docs)));
+    }
+    told
+}
+
+#[test]
+fn all_that_is_told_of_commands_is_told_by_redis_too() {
+    let folder = TempFolder::new("table");
+    let (server, redis) = (Server::start(&[]), Node::redis(folder.path(), &[]));
+    let ours = told(&mut Raw::connect(server.node.port(), true));
+    let redis = told(&mut Raw::connect(redis.port(), true));
+    let both = ours.iter().filter_map(|(name, ours)| Some((name, ours, redis.get(name)?)));
+    let (equal, different): (Vec<_>, Vec<_>) =
+        both.partition(|(name, ours, redis)| ours == redis || NEWER.contains(&name.as_str()));
+    let different: Vec<_> = different
+        .iter()
+        .map(|(name, ours, redis)| format!("{name}\n ours  {ours:?}\n redis {redis:?}"))
+        .collect();
+    assert!(different.is_empty(), "{}", different.join("\n"));
+    assert!(equal.len() > 220, "{}", equal.len());
+}
+
+#[test]
+fn containers_tell_of_exactly_the_subcommands_that_they_have() {
+    let server = Server::start(&["--cluster-enabled", "yes"]);
+    let mut client = server.connect();
+    let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for name in told(&mut Raw::connect(server.node.port(), true)).into_keys() {
+        if let Some((container, member)) = name.split_once('|') {
+            members.entry(container.to_owned()).or_default().push(member.to_owned());
+        }
+    }
+    assert!(members.len() > 9, "{members:?}");
+    for (container, mut told) in members {
+        let help = client.call(&[&container, "HELP"]).items;
+        let lines = help.iter().skip(1).map(text).filter(|line| !line.starts_with(' '));
+        let mut known: Vec<_> =
+            lines.map(|line| line.split(' ').next().unwrap_or_default().to_lowercase()).collect();
+        // This is an older name of another subcommand.
+        told.retain(|name| name != "slaves");
+        known.sort();
+        known.dedup();
+        assert_eq!(told, known, "{container}");
+    }
+}
+
+#[test]
+fn keys_of_a_request_are_told_as_by_redis() {
+    alike(
+        &[],
+        "a COMMAND GETKEYS MSET a b c d
+         a COMMAND GETKEYS ZUNIONSTORE d 2 a b
+         a COMMAND GETKEYS ZUNIONSTORE d 3 a b
+         a COMMAND GETKEYS ZUNIONSTORE d 0 a b
+         a COMMAND GETKEYS LMPOP 2 a LEFT
+         a COMMAND GETKEYS LMPOP x a LEFT
+         a COMMAND GETKEYS XREAD STREAMS a b 0 0
+         a COMMAND GETKEYS PING
+         a COMMAND INFO nosuch",
+    );
+}
+
+#[test]
+fn what_a_request_does_with_its_keys_is_told_as_by_redis() {
+    alike(
+        &[],
+        "a COMMAND GETKEYSANDFLAGS SET k v
+         a COMMAND GETKEYSANDFLAGS SET k v EX 5 GET
+         a COMMAND GETKEYSANDFLAGS BITFIELD a GET u8 0 OVERFLOW WRAP GET u8 1
+         a COMMAND GETKEYSANDFLAGS BITFIELD a SET u8 0 1
+         a COMMAND GETKEYSANDFLAGS RENAME a b
+         a COMMAND GETKEYSANDFLAGS BITOP AND d a b
+         a COMMAND GETKEYSANDFLAGS MSET a 1 b 2
+         a COMMAND GETKEYSANDFLAGS ZUNIONSTORE d 2 a b
+         a COMMAND GETKEYSANDFLAGS XREAD STREAMS a b 0 0
+         a COMMAND GETKEYSANDFLAGS BLMPOP 0 1 a LEFT
+         a COMMAND GETKEYSANDFLAGS MIGRATE h 1 k 0 1
+         a COMMAND GETKEYSANDFLAGS MIGRATE h 1 '' 0 1 KEYS a b
+         a COMMAND GETKEYSANDFLAGS OBJECT ENCODING a
+         a COMMAND GETKEYSANDFLAGS PING x
+         a COMMAND GETKEYSANDFLAGS GET",
+    );
+}
+
+#[test]
+fn a_wrong_number_of_words_is_refused_in_the_same_words() {
+    let folder = TempFolder::new("arity");
+    let (server, redis) = (Server::start(&[]), Node::redis(folder.path(), &[]));
+    let (mut ours, mut redis) = (server.connect(), Raw::connect(redis.port(), false));
+    let known = arities(&mut redis);
+    for (name, arity) in arities(&mut ours) {
+        if !known.contains_key(&name) || arity == -1 {
+            continue;
+        }
+        let words = if arity == 1 { vec![name.as_str(), "extra"] } else { vec![name.as_str()] };
+        let refused = format!("{:?}", ours.call(&words));
+        assert!(refused.ends_with(&format!("wrong number of arguments for '{name}' command")), "{refused}");
+        assert_eq!(format!("{:?}", redis.call(&words)), refused);
+    }
+}

@@ -1,0 +1,371 @@
+//! Random commands from templates.
+//!
+//! A word of a template that begins with `@` is replaced:
+//!
+//! - `@h @l @s @z @x`: a key that often holds a hash, list, set, sorted set or stream.
+//! - `@y`: a sorted set with equal scores.
+//! - `@k`: a key of any type, mostly a string. `@o`: a key that rarely is one.
+//! - `@w`: a value, often a number.
+//! - `@sec @ms @at @atms`: a deadline, from now or absolute, in seconds or milliseconds.
+//! - `@q`: a key with a short text `@u`. `@g`: a key with a float.
+//! - `@wide`, `@nth`, `@much`: the width of a number in BITFIELD, its place, and its value.
+//! - `@a`: a stream with short entries, so that only their number decides how `~` trims it.
+//! - `@p`: a stream that loses no entries. Redis keeps deleted entries in place. Its trims and ranges stop at
+//!   an entry whose id is higher than later ones, which XSETID allows.
+//! - `@f`: a field. `@m`: a member. `@v`: a value. `@i`: an index. `@d`: a score.
+//! - `@n`: a count. `@c`: a positive or negative count.
+//! - `@b`: a limit for scores. `@e`: a limit for members. `@r`: a limit for ids.
+//! - `@id`: an id of a stream. `@t`: a short time to wait.
+//! - `@j`: a stream with groups. `@gr`: a group. `@co`: a consumer. `@new`: the next id. `@old`: a recent
+//!   one.
+//! - `@pf`: a HyperLogLog.
+//! - `@places`: a key with places. `@point`: two coordinates. `@place`: those and a member. `@far`: a length
+//!   with its unit.
+//! - `@fv*520`: 520 pairs.
+
+pub(crate) mod collections;
+pub(crate) mod geo;
+pub(crate) mod groups;
+pub(crate) mod sorting;
+pub(crate) mod strings;
+pub(crate) mod valkey;
+
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::time::now_ms;
+
+/// One command in this many has a word that is dropped, doubled or replaced.
+const MANGLED: u64 = 40;
+
+/// One number in this many has a form that not every parser accepts.
+const ODD: usize = 16;
+
+/// Forms of numbers, and of texts that are almost numbers.
+const SPELLINGS: &[&str] = &[
+    "",
+    " ",
+    "(",
+    " 1",
+    "1 ",
+    "\t2",
+    "+5",
+    "05",
+    "-05",
+    "-0",
+    "+-5",
+    "1e3",
+    "1E-2",
+    "1e",
+    "0x10",
+    "0x",
+    "0X1.8p2",
+    "nan",
+    "-nan",
+    "1.",
+    ".5",
+    ".",
+    "infinity",
+    "-Infinity",
+    "INF",
+    "in",
+    "1e400",
+    "-1e400",
+    "1e-400",
+    "1_000",
+    "1,5",
+    "9223372036854775808",
+    "18446744073709551616",
+    "0.1",
+    "19.99",
+    "1234.56",
+];
+
+/// Tokens that are numbers.
+const NUMBERS: &[&str] = &["i", "c", "n", "d", "b", "r", "w", "sec", "ms", "at", "atms", "num", "much"];
+
+/// Generates random commands.
+pub(crate) struct Generator {
+    rng: Rng,
+    templates: Vec<Vec<&'static str>>,
+    /// This grows slowly, so that most ids ascend.
+    next_id: u64,
+    /// This grows with each deadline. So two deadlines are never so close that the time between the calls to
+    /// both servers decides which is later.
+    deadlines: u64,
+    /// Time of the start, Unix seconds.
+    began_s: u64,
+}
+
+impl Generator {
+    pub(crate) fn new(seed: u64, templates: &'static str) -> Generator {
+        let split =
+            templates.split(['|', '\n']).map(|template| template.split_whitespace().collect::<Vec<_>>());
+        let templates = split.filter(|words| !words.is_empty()).collect();
+        let rng = Rng::from_seed(seed);
+        Generator { rng, templates, next_id: 1, deadlines: 0, began_s: now_ms() / 1_000 }
+    }
+
+    /// The next command, exactly as its template has it.
+    pub(crate) fn unmangled(&mut self) -> Vec<Vec<u8>> {
+        let at = self.below(self.templates.len());
+        let template = self.templates[at].clone();
+        let mut words = vec![];
+        for word in template {
+            match word.strip_prefix('@').map(|token| token.split_once('*').unwrap_or((token, "1"))) {
+                Some((token, count)) => {
+                    let count: usize = count.parse().unwrap();
+                    (0..count).for_each(|_| self.token(token, &mut words));
+                }
+                None => words.push(word.into()),
+            }
+        }
+        words
+    }
+
+    /// The next command. Some are mangled.
+    pub(crate) fn command(&mut self) -> Vec<Vec<u8>> {
+        let mut words = self.unmangled();
+        if self.rng.below(MANGLED) == 0 {
+            self.mangle(&mut words);
+        }
+        // Redis 7.0 refuses a start without an end, which Valkey and our node take.
+        let is_newer = words[0] == b"bitcount" && words.len() == 3;
+        if is_newer { self.command() } else { words }
+    }
+
+    fn token(&mut self, token: &str, words: &mut Vec<Vec<u8>>) {
+        let odd = NUMBERS.contains(&token) && self.below(ODD) == 0;
+        let word = match token {
+            _ if odd => {
+                let exclusive = if token == "b" && self.below(4) == 0 { "(" } else { "" };
+                format!("{exclusive}{}", SPELLINGS[self.below(SPELLINGS.len())])
+            }
+            "h" | "l" | "s" | "z" | "y" | "x" => self.key(token),
+            "k" => self.any_key(8),
+            "o" => self.any_key(1),
+            "w" => return self.number_or_value(words),
+            "a" | "p" => format!("{{tag}}{token}{}", self.below(2)),
+            "j" => format!("j{}", self.below(2)),
+            "gr" => format!("g{}", self.skewed(1, 3)),
+            "co" => format!("c{}", self.below(3)),
+            "new" => {
+                self.next_id += 1;
+                format!("{}-0", self.next_id)
+            }
+            "old" => format!("{}-0", self.next_id.saturating_sub(self.rng.below(16))),
+            "pf" => format!("pf{}", self.below(3)),
+            "g" => format!("g{}", self.below(2)),
+            "q" => format!("q{}", self.below(3)),
+            "u" => (0..self.below(16)).map(|_| ['a', 'b', 'c'][self.below(3)]).collect(),
+            "wide" => format!("{}{}", ["i", "u"][self.below(2)], self.skewed(17, 66)),
+            // Redis's own sums overflow near the limits of 64 bits, and then it uses the wrong limit.
+            "much" => format!("{}", self.below(70_000) as i64 - 35_000),
+            "nth" => format!("#{}", self.below(20)),
+            "sec" => self.deadline(0, 1),
+            "ms" => self.deadline(0, 1_000),
+            "at" => self.deadline(self.began_s, 1),
+            "atms" => self.deadline(self.began_s, 1_000),
+            "f" => format!("f{}", self.skewed(12, 700)),
+            "m" => format!("m{}", self.skewed(12, 300)),
+            "num" => format!("{}", self.below(4_000)),
+            "v" => return words.push(self.value()),
+            "i" => self.index(),
+            "c" => format!("{}", self.below(12) as i64 - 5),
+            "n" => format!("{}", self.skewed(5, 150)),
+            "d" => self.score(),
+            "b" => self.score_bound(),
+            "e" => self.member_bound(),
+            "id" => self.id(),
+            "r" => self.id_bound(),
+            "t" => ["0.005", "0.01", "0.002", "-1", "x", "+.002", "2e-3", "0x.01", "", " 0.002", "nan"]
+                [self.skewed(3, 11)]
+            .to_owned(),
+            "fv" => {
+                self.token("f", words);
+                return self.token("v", words);
+            }
+            "places" => format!("places{}", self.below(4)),
+            "point" => {
+                words.push(format!("{}", self.below(2_000_000) as f64 / 1e5 - 5.0).into_bytes());
+                format!("{}", self.below(1_200_000) as f64 / 1e5 + 40.0)
+            }
+            "place" => {
+                self.token("point", words);
+                return self.token("m", words);
+            }
+            "far" => {
+                let (unit, most) =
+                    [("km", 900), ("mi", 500), ("M", 300_000), ("ft", 2_000_000)][self.below(4)];
+                words.push(self.below(most).to_string().into_bytes());
+                unit.to_owned()
+            }
+            "dm" => {
+                self.token("d", words);
+                return self.token("m", words);
+            }
+            other => panic!("no token @{other}"),
+        };
+        words.push(word.into_bytes());
+    }
+
+    fn below(&mut self, bound: usize) -> usize {
+        self.rng.below(bound as u64) as usize
+    }
+
+    /// A random number, mostly below `small`, and sometimes below `large`.
+    fn skewed(&mut self, small: usize, large: usize) -> usize {
+        if self.below(8) == 0 { self.below(large) } else { self.below(small) }
+    }
+
+    fn key(&mut self, kind: &str) -> String {
+        let other = self.below(25) == 0;
+        let kind = match kind {
+            // Ranges of members are only defined for equal scores. So these commands never use other sorted
+            // sets, and the other keys here never hold one.
+            "y" if other => return format!("{{tag}}a{}", self.below(2)),
+            _ if other => ["h", "l", "s", "x", "z", "none"][self.below(6)],
+            kind => kind,
+        };
+        format!("{{tag}}{kind}{}", self.below(4))
+    }
+
+    /// A key in one of many slots. One in `others` holds no string.
+    fn any_key(&mut self, others: usize) -> String {
+        match self.below(others) {
+            0 => format!("o{}", self.below(3)),
+            n if n % 2 == 0 => format!("{{tag}}k{}", self.below(3)),
+            _ => format!("k{}", self.below(4)),
+        }
+    }
+
+    fn number_or_value(&mut self, words: &mut Vec<Vec<u8>>) {
+        let word = match self.below(10) {
+            0 => "9223372036854775807".into(),
+            1 => "-9223372036854775808".into(),
+            2 => "01".into(),
+            3 => format!("{}.{}", self.below(100), self.below(100)),
+            n if n < 7 => format!("{}", self.below(1_000)),
+            _ => return words.push(self.value()),
+        };
+        words.push(word.into_bytes());
+    }
+
+    /// A deadline after `from` (Unix seconds), in units of which a second has `per_second`. Some deadlines
+    /// are in the past or invalid.
+    fn deadline(&mut self, from: u64, per_second: u64) -> String {
+        self.deadlines += 1;
+        match self.below(30) {
+            0 => "0".into(),
+            1 => "-1".into(),
+            2 => "abc".into(),
+            3 => "9223372036854775807".into(),
+            // As milliseconds from now it is valid. Of two equal ones, the clock would decide which is later.
+            4 if from == 0 && per_second > 1 => {
+                format!("{}", 9_223_372_036_854_775 - 100_000 * self.deadlines)
+            }
+            4 => "9223372036854775".into(),
+            5 => "-9223372036854775808".into(),
+            6 => "1.5".into(),
+            7 if from > 0 => "1".into(),
+            // Some deadlines are earlier than the one before, and some are later.
+            n => {
+                let seconds = 1_000_000
+                    + if n % 2 == 0 {
+                        100 * self.deadlines
+                    } else {
+                        900_050 - 100 * (self.deadlines % 8_000)
+                    };
+                format!("{}", (from + seconds) * per_second)
+            }
+        }
+    }
+
+    fn value(&mut self) -> Vec<u8> {
+        match self.below(12) {
+            0 => vec![],
+            1 => vec![b'x'; 64],
+            2 => vec![b'y'; 65 + self.below(40)],
+            3 => vec![0, 13, 10, 255],
+            4 => vec![b'z'; 3_000],
+            5 | 6 => self.score().into_bytes(),
+            _ => format!("v{}", self.below(6)).into_bytes(),
+        }
+    }
+
+    fn index(&mut self) -> String {
+        match self.below(20) {
+            0 => "9223372036854775807".into(),
+            1 => "-9223372036854775806".into(),
+            2 => "abc".into(),
+            3 => "1.5".into(),
+            4 => format!("{}", self.below(2_000)),
+            n if n < 12 => format!("-{}", self.below(6)),
+            _ => format!("{}", self.below(8)),
+        }
+    }
+
+    fn score(&mut self) -> String {
+        match self.below(24) {
+            0 => "inf".into(),
+            1 => "-inf".into(),
+            2 => "+inf".into(),
+            3 => "nan".into(),
+            4 => "1e300".into(),
+            5 => "abc".into(),
+            6 => "-0".into(),
+            7 => "1.5e3".into(),
+            8 => "3.25".into(),
+            9 => "0.1".into(),
+            n if n < 14 => format!("-{}", self.below(9)),
+            _ => format!("{}", self.below(9)),
+        }
+    }
+
+    fn score_bound(&mut self) -> String {
+        let exclusive = if self.below(4) == 0 { "(" } else { "" };
+        format!("{exclusive}{}", self.score())
+    }
+
+    fn member_bound(&mut self) -> String {
+        match self.below(8) {
+            0 | 1 => "-".into(),
+            2 | 3 => "+".into(),
+            4 => format!("m{}", self.below(9)),
+            5 => format!("(m{}", self.below(9)),
+            _ => format!("[m{}", self.below(9)),
+        }
+    }
+
+    fn id(&mut self) -> String {
+        self.next_id += self.rng.below(2);
+        match self.below(16) {
+            0 => "0-0".into(),
+            1 => "18446744073709551615-18446744073709551614".into(),
+            2 => "1-x".into(),
+            3 => format!("{}", self.next_id),
+            4 | 5 => format!("{}-{}", self.skewed(40, 400), self.below(3)),
+            6..=8 => format!("{}-*", self.next_id),
+            n => format!("{}-{}", self.next_id, n % 5),
+        }
+    }
+
+    fn id_bound(&mut self) -> String {
+        match self.below(8) {
+            0 => "-".into(),
+            1 => "+".into(),
+            2 => format!("({}", self.below(60)),
+            3 => format!("({}-1", self.below(60)),
+            4 => format!("{}", self.below(60)),
+            5 => "(-".into(),
+            _ => format!("{}-{}", self.below(200), self.below(4)),
+        }
+    }
+
+    fn mangle(&mut self, words: &mut Vec<Vec<u8>>) {
+        let at = 1 + self.below(words.len().max(2) - 1);
+        match self.below(3) {
+            0 if words.len() > at => drop(words.remove(at)),
+            1 if words.len() > at => words.insert(at, words[at].clone()),
+            _ => words.push(b"extra".to_vec()),
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! What Valkey has added to CLIENT: filters of LIST and KILL, and CAPA.
+
+use rustidocs_runtime::testing::{Node, TempFolder, binary, wait};
+
+use crate::replication::{primary, replica_of};
+use crate::support::raw::Raw;
+
+/// Filters, with the names of the clients that pass, or the beginning of the error. The client `me` asks.
+const FILTERS: &str = "
+NAME ana                        | ana
+NOT-NAME ana                    | bo me
+NOT-NAME ana SKIPME yes         | bo
+LIB-NAME lib                    | ana bo
+LIB-NAME lib NOT-LIB-VER 1      | bo
+CAPA r                          | ana
+NOT-CAPA r FLAGS N              | me
+FLAGS P                         | bo
+TYPE pubsub                     | bo
+NOT-TYPE pubsub NOT-FLAGS x     | ana me
+TYPE primary                    |
+IP 127.0.0.1 DB 0 USER default  | ana bo me
+NOT-IP 127.0.0.1                |
+NOT-DB 0                        |
+NOT-ID 999998 999999 NAME bo    | bo
+ID 999998 999999                |
+MAXAGE 1000                     |
+IDLE 1000                       |
+IDLE 0                          | -ERR idle should be greater than 0
+MAXAGE x                        | -ERR maxage is not an integer
+ID 0                            | -ERR client-id should be greater than 0
+FLAGS Q                         | -ERR Unknown flags
+CAPA x                          | -ERR Unknown capa
+USER nobody                     | -ERR No such user
+NOT-IDLE 1                      | -ERR syntax error
+NAME                            | -ERR syntax error
+";
+
+fn check_filters(port: u16) {
+    let [mut me, _ana, mut bo] = [
+        "SETNAME me",
+        "SETNAME ana,SETINFO LIB-NAME lib,SETINFO LIB-VER 1,CAPA nosuch redirect",
+        "SETNAME bo,SETINFO LIB-NAME lib",
+    ]
+    .map(|lines| {
+        let mut client = Raw::connect(port, false);
+        lines.split(',').for_each(|line| assert_eq!(client.say(&format!("CLIENT {line}")), "+OK"));
+        client
+    });
+    bo.say("SUBSCRIBE c");
+    for (filter, due) in FILTERS.lines().filter_map(|row| row.split_once('|')) {
+        let (said, due) = (me.say(&format!("CLIENT LIST {filter}")), due.trim());
+        let mut names: Vec<_> = said.split(' ').filter_map(|field| field.strip_prefix("name=")).collect();
+        names.sort_unstable();
+        let is_due = if said.starts_with('-') {
+            due.starts_with('-') && said.starts_with(due)
+        } else {
+            names.join(" ").trim() == due
+        };
+        assert!(is_due, "{filter}: {said}");
+    }
+    assert_eq!(me.say("CLIENT KILL LIB-NAME lib NOT-NAME ana"), ":1");
+    assert!(bo.try_read().is_none());
+}
+
+fn check_redirects(primary_port: u16, replica_port: u16) {
+    let (mut client, redirect) =
+        (Raw::connect(replica_port, false), format!("-REDIRECT 127.0.0.1:{primary_port}"));
+    wait::until("it serves", || client.say("GET k") == "$null");
+    assert!(client.say("SET k v").starts_with("-READONLY"));
+    for (line, due) in [
+        ("CLIENT CAPA redirect", "+OK"),
+        ("SET k v", &redirect),
+        ("GET k", &redirect),
+        ("PING", "+PONG"),
+        ("READONLY", "+OK"),
+        ("GET k", "$null"),
+        ("MULTI", "+OK"),
+        ("SET k v", &redirect),
+        ("EXEC", "-EXECABORT Transaction discarded because of previous errors."),
+        ("READWRITE", "+OK"),
+        ("DBSIZE", &redirect),
+        ("REPLICAOF NO ONE", "+OK"),
+        ("SET k v", "+OK"),
+    ] {
+        assert_eq!(client.say(line), due, "{line}");
+    }
+}
+
+/// Debian's redis-server has none of this. `cargo xtask test --other-servers` brings Valkey.
+#[test]
+fn replies_are_those_of_valkey() {
+    let primary = primary();
+    let replica = replica_of(&primary);
+    check_filters(primary.node.port());
+    check_redirects(primary.node.port(), replica.node.port());
+    if binary::other_server().is_some_and(|program| program.ends_with("valkey-server")) {
+        let folder = TempFolder::new("filters");
+        let primary = Node::redis(folder.path(), &[]);
+        check_filters(primary.port());
+        let replica = Node::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
+        check_redirects(primary.port(), replica.port());
+    }
+}

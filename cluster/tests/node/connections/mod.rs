@@ -1,0 +1,11 @@
+//! Client connections: transports, authentication and ACLs.
+
+mod bad_input;
+mod client_filters;
+mod clients;
+pub(crate) mod http;
+mod passwords;
+mod tls;
+mod unix_socket;
+mod users;
+mod users_kept;

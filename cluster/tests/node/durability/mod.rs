@@ -1,0 +1,6 @@
+//! Crashes and disk faults.
+
+mod broken_disk;
+mod full_disk;
+pub(crate) mod recovery;
+mod several_slots;

@@ -1,0 +1,9 @@
+//! Unmodified Redis clients, and migration to and from Redis.
+
+mod following_redis;
+mod from_redis;
+mod ioredis;
+mod rdb_payloads;
+mod redis_cli;
+mod redis_py;
+mod sentinel;

@@ -1,0 +1,8 @@
+//! Configuration and monitoring.
+
+mod configuration;
+mod info;
+mod latency;
+mod monitor;
+mod observing;
+mod settings;

@@ -1,0 +1,6 @@
+//! Moving slots between nodes.
+
+pub(crate) mod manual;
+mod redis_cli;
+mod replicas;
+mod streamed;

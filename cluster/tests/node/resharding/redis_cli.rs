@@ -1,0 +1,301 @@
+//! Slots move with `redis-cli --cluster`, also while clients write.
+
+use std::collections::BTreeMap;
+use std::io::Write as _;
+use std::process::{Command as Process, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustidocs_runtime::client::{Client, Command};
+use rustidocs_runtime::testing::cluster::Cluster;
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{binary, cases, wait};
+use shared::slot::Slot;
+
+use crate::clustering::troubles::in_sync;
+use crate::resharding::manual::id;
+
+/// Runs `redis-cli --cluster …`. Returns true if it succeeded, and its output.
+fn redis_cli(words: &[&str]) -> (bool, String) {
+    let ran = Process::new(binary::installed("redis-cli")).arg("--cluster").args(words).output().unwrap();
+    let text = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
+    (ran.status.success(), text.into_owned())
+}
+
+fn run(words: &[&str]) -> String {
+    let (succeeded, text) = redis_cli(words);
+    assert!(succeeded, "{words:?}: {text}");
+    text
+}
+
+fn wait_agreed(address: &str) {
+    wait::until("all agree", || redis_cli(&["check", address]).0);
+}
+
+#[test]
+fn redis_cli_gives_a_node_slots_mends_what_was_left_open_and_removes_the_node() {
+    const SLOTS_MOVED: &str = "40";
+    let mut cluster = Cluster::ours(3, 0);
+    let keys: Vec<String> = (0..4_000).map(|number| format!("key:{number}")).collect();
+    let keys = keys.iter().filter(|key| Slot::of_key(key.as_bytes()).number() < 100);
+    for key in keys.clone() {
+        assert!(cluster.node(0).wire().call(&["SET", key, key]).is_ok());
+    }
+    let new = cluster.add_primary(Program::Ours);
+    let (address, home_id) = (cluster.node(1).address(), id(&mut cluster.node(0).wire()));
+    let new_id = id(&mut cluster.node(new).wire());
+    let reshard = |from: &str, to: &str| {
+        let sides = ["--cluster-from", from, "--cluster-to", to, "--cluster-slots", SLOTS_MOVED];
+        run(&[&["reshard", &address, "--cluster-yes"][..], &sides].concat());
+        wait_agreed(&address);
+    };
+    reshard(&home_id, &new_id);
+    let moved = cluster.node(new).wire().call(&["DBSIZE"]).as_int().unwrap_or_default();
+    assert!(moved > 0 && moved < keys.clone().count() as i64, "{moved}");
+
+    // Somebody began to move a slot, and did not finish.
+    let slot = Slot::of_key(b"key:7");
+    let (from, to) = (cluster.owner_of("key:7"), 1);
+    let (from_id, to_id) = (id(&mut cluster.node(from).wire()), id(&mut cluster.node(to).wire()));
+    let slot = slot.to_string();
+    assert!(cluster.node(to).wire().call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from_id]).is_ok());
+    assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to_id]).is_ok());
+    assert!(!redis_cli(&["check", &address]).0, "a slot is open");
+    run(&["fix", &address]);
+    wait_agreed(&address);
+
+    // The new node gives back its slots, and leaves.
+    reshard(&new_id, &home_id);
+    assert_eq!(cluster.node(new).wire().call(&["DBSIZE"]).as_int(), Some(0));
+    run(&["del-node", &address, &new_id]);
+    wait_agreed(&address);
+    for key in keys {
+        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        assert_eq!(value.as_str(), Some(key.as_str()));
+    }
+}
+
+/// A slot with three keys. Two of them had moved to another node when the move was interrupted.
+struct BrokenOff {
+    cluster: Cluster,
+    slot: String,
+    keys: [String; 3],
+    from: usize,
+    to: usize,
+}
+
+impl BrokenOff {
+    fn new(replicas: usize) -> BrokenOff {
+        let cluster = Cluster::ours(3, replicas);
+        let slot = Slot::of_key(b"key:7").to_string();
+        let keys = ["{key:7}gone", "{key:7}gone too", "{key:7}here"].map(str::to_owned);
+        let from = cluster.owner_of(&keys[0]);
+        let to = (from + 1) % 3;
+        let (mut source, mut target) = (cluster.node(from).wire(), cluster.node(to).wire());
+        let (source_id, target_id) = (id(&mut source), id(&mut target));
+        assert!(keys.iter().all(|key| source.call(&["SET", key, key]).is_ok()));
+        assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &source_id]).is_ok());
+        assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &target_id]).is_ok());
+        let port = cluster.node(to).port().to_string();
+        for gone in &keys[..2] {
+            assert!(source.call(&["MIGRATE", "127.0.0.1", &port, gone, "0", "5000"]).is_ok());
+        }
+        BrokenOff { cluster, slot, keys, from, to }
+    }
+}
+
+/// Repairs the cluster with redis-cli, until every slot and its keys are on a single node. This may need
+/// several attempts, because a node may not have heard yet that a slot has an owner again.
+fn fix(cluster: &Cluster, keys: &[String]) {
+    let address = cluster.node(0).address();
+    wait::until("redis-cli has mended it", || {
+        let mut fixing = Process::new(binary::installed("redis-cli"));
+        fixing.args(["--cluster", "fix", &address]).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut fixing = fixing.spawn().unwrap();
+        // redis-cli asks before it gives an owner to slots without one. It asks for slots without keys, with
+        // keys on one node, and with keys on several.
+        fixing.stdin.take().unwrap().write_all(b"yes\nyes\nyes\n").unwrap();
+        let fixed = fixing.wait_with_output().unwrap();
+        println!("{}", String::from_utf8_lossy(&fixed.stdout));
+        fixed.status.success()
+    });
+    wait_agreed(&address);
+    for key in keys {
+        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        assert_eq!(value.as_str(), Some(key.as_str()));
+    }
+}
+
+#[test]
+fn redis_cli_ends_a_move_that_broke_off_between_two_keys() {
+    let BrokenOff { cluster, keys, to, .. } = BrokenOff::new(0);
+    fix(&cluster, &keys);
+    assert_eq!(cluster.owner_of(&keys[0]), to);
+}
+
+#[test]
+fn redis_cli_ends_a_move_that_left_a_key_on_both_nodes() {
+    let BrokenOff { cluster, keys, from, to, .. } = BrokenOff::new(0);
+    let (mut source, port) = (cluster.node(from).wire(), cluster.node(to).port().to_string());
+    assert_eq!(source.call(&["PEXPIRE", &keys[2], "1000000"]).as_int(), Some(1));
+    assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &keys[2], "0", "5000", "COPY"]).is_ok());
+    fix(&cluster, &keys);
+    assert_eq!(cluster.owner_of(&keys[0]), to);
+}
+
+#[test]
+fn redis_cli_brings_back_what_has_gone_of_a_slot_that_somebody_had_stay() {
+    let BrokenOff { cluster, slot, keys, from, .. } = BrokenOff::new(0);
+    assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).is_ok());
+    fix(&cluster, &keys);
+    assert_eq!(cluster.owner_of(&keys[0]), from);
+}
+
+#[test]
+fn redis_cli_ends_a_move_whose_target_failed_and_has_a_successor() {
+    let BrokenOff { mut cluster, keys, to, .. } = BrokenOff::new(1);
+    in_sync(cluster.node(to));
+    cluster.node_mut(to).kill();
+    wait::until("its replica is elected", || {
+        let role = cluster.node(to + 3).wire().call(&["ROLE"]);
+        role.elements().is_some_and(|role| role[0].as_str() == Some("master"))
+    });
+    cluster.node_mut(to).start();
+    cluster.wait_ok();
+    fix(&cluster, &keys);
+}
+
+#[test]
+fn redis_cli_gives_slots_that_nobody_owns_to_who_has_their_keys() {
+    let BrokenOff { cluster, slot, keys, .. } = BrokenOff::new(0);
+    let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::of_key(key).to_string());
+    let owner = cluster.owner_of("key:9");
+    assert!(cluster.node(owner).wire().call(&["SET", "key:9", "key:9"]).is_ok());
+    for node in cluster.nodes() {
+        // One slot has no keys, one has its keys on one node, and one on two.
+        assert!(node.wire().call(&["CLUSTER", "DELSLOTS", &free, &held, &slot]).is_ok());
+    }
+    assert!(!redis_cli(&["check", &cluster.node(0).address()]).0, "slots have no owner");
+    fix(&cluster, &[&keys[..], &["key:9".to_owned()]].concat());
+    assert_eq!(cluster.owner_of("key:9"), owner);
+}
+
+#[test]
+fn redis_cli_adds_a_primary_and_its_replica_and_rebalances_onto_them() {
+    // redis-cli moves slots one by one. With an even share, 4,096 slots move.
+    const LESS: (&str, i64) = ("0.05", 271);
+    let (weight, share) = cases(LESS, ("1", 4_096));
+    let mut cluster = Cluster::ours(3, 0);
+    // Each primary gives its first slots. These are keys there.
+    let early = |key: &String| Slot::of_key(key.as_bytes()).index() % 5_461 < 60;
+    let keys: Vec<String> = (0..).map(|number| format!("key:{number}")).filter(early).take(100).collect();
+    for key in &keys {
+        assert!(cluster.node(cluster.owner_of(key)).wire().call(&["SET", key, key]).is_ok());
+    }
+    let (new, replica) = (cluster.add_stranger(Program::Ours), cluster.add_stranger(Program::Ours));
+    let [first, added, follower] = [0, new, replica].map(|node| cluster.node(node).address());
+    run(&["add-node", &added, &first]);
+    wait_agreed(&first);
+    let new_id = id(&mut cluster.node(new).wire());
+    run(&["add-node", &follower, &first, "--cluster-slave", "--cluster-master-id", &new_id]);
+    cluster.wait_ok();
+    let weight = format!("{new_id}={weight}");
+    run(&["rebalance", &first, "--cluster-use-empty-masters", "--cluster-weight", &weight]);
+    wait_agreed(&first);
+    let slots = |node: usize| {
+        let all = cluster.node(0).wire().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
+        let port = i64::from(cluster.node(node).port());
+        let mine = all.iter().filter_map(|range| match range.elements()? {
+            [from, to, owner, ..] if owner.elements()?[1].as_int() == Some(port) => {
+                Some(to.as_int()? - from.as_int()? + 1)
+            }
+            _ => None,
+        });
+        mine.sum::<i64>()
+    };
+    assert_eq!(slots(new), share);
+    for old in 0..3 {
+        assert!(slots(old).abs_diff((16_384 - share) / 3) <= 2, "{}", slots(old));
+    }
+    for key in &keys {
+        let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
+        assert_eq!(value.as_str(), Some(key.as_str()));
+    }
+    let keys_of = |node: usize| cluster.node(node).wire().call(&["DBSIZE"]).as_int();
+    wait::until("the replica holds what its primary does", || {
+        keys_of(new).is_some_and(|keys| keys > 0) && keys_of(replica) == keys_of(new)
+    });
+}
+
+/// Clients that write keys of moving slots all the time. Each value is written once.
+struct Writers {
+    stop: Arc<AtomicBool>,
+    writing: Vec<tokio::task::JoinHandle<BTreeMap<String, u64>>>,
+}
+
+impl Writers {
+    fn begin(client: &Client, keys: &[String], count: usize) -> Writers {
+        let stop = Arc::new(AtomicBool::new(false));
+        let share = keys.len().div_ceil(count);
+        let writing = keys.chunks(share).map(|keys| {
+            let (client, keys, stop) = (client.clone(), keys.to_vec(), Arc::clone(&stop));
+            tokio::spawn(async move {
+                let mut last: BTreeMap<String, u64> = BTreeMap::new();
+                while !stop.load(Ordering::Relaxed) {
+                    for key in &keys {
+                        // INCR is not idempotent. If it runs twice or is lost, the sum is wrong.
+                        let written = client.call(Command::new("INCR").key(key)).await;
+                        written.unwrap_or_else(|error| panic!("{key}: {error}"));
+                        *last.entry(key.clone()).or_default() += 1;
+                    }
+                }
+                last
+            })
+        });
+        Writers { stop: Arc::clone(&stop), writing: writing.collect() }
+    }
+
+    async fn end(self) -> BTreeMap<String, u64> {
+        self.stop.store(true, Ordering::Relaxed);
+        let mut all = BTreeMap::new();
+        for writing in self.writing {
+            all.extend(writing.await.expect("no writer failed"));
+        }
+        all
+    }
+}
+
+#[tokio::test]
+async fn redis_cli_moves_slots_while_clients_write_and_no_write_is_lost_or_done_twice() {
+    const SLOTS_MOVED: u16 = 60;
+    let mut cluster = Cluster::ours(3, 0);
+    let new = cluster.add_primary(Program::Ours);
+    let keys: Vec<String> = (0..)
+        .map(|number| format!("key:{number}"))
+        .filter(|key| Slot::of_key(key.as_bytes()).number() < SLOTS_MOVED)
+        .take(200)
+        .collect();
+    let client = Client::connect_url(&cluster.url()).await.expect("a client");
+    let writers = Writers::begin(&client, &keys, 8);
+    let (from, to) = (id(&mut cluster.node(0).wire()), id(&mut cluster.node(new).wire()));
+    let address = cluster.node(1).address();
+    let moved = tokio::task::spawn_blocking(move || {
+        let count = SLOTS_MOVED.to_string();
+        let mut reshard = Process::new(binary::installed("redis-cli"));
+        reshard.args(["--cluster", "reshard", &address, "--cluster-from", &from, "--cluster-to", &to]);
+        reshard.args(["--cluster-slots", &count, "--cluster-yes"]).output()
+    });
+    let moved = moved.await.expect("it ran").expect("redis-cli");
+    let text = String::from_utf8_lossy(&moved.stdout) + String::from_utf8_lossy(&moved.stderr);
+    assert!(moved.status.success(), "{text}");
+    let written = writers.end().await;
+    assert!(written.values().all(|count| *count > 1), "they wrote all the time: {written:?}");
+    let mut owner = cluster.node(new).wire();
+    for (key, count) in &written {
+        let value = owner.call(&["GET", key]);
+        assert_eq!(value.as_str(), Some(count.to_string().as_str()), "{key}");
+    }
+    wait::until("the old owner has none of them", || {
+        cluster.node(0).wire().call(&["DBSIZE"]).as_int() == Some(0)
+    });
+}

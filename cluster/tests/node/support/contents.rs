@@ -1,0 +1,60 @@
+//! The whole data of a node, for comparisons.
+
+use std::collections::BTreeMap;
+
+use crate::support::raw::{Frame, Raw};
+
+/// Every key with its type, deadline and value. Values without an order are sorted. A key whose deadline
+/// passes meanwhile is left out.
+pub(crate) fn contents(client: &mut Raw) -> BTreeMap<Vec<u8>, Vec<Frame>> {
+    let keys: Vec<Vec<u8>> = client.call(&["KEYS", "*"]).items.into_iter().map(|key| key.text).collect();
+    let kinds = client.call_all(&keys.iter().map(|key| [&b"TYPE"[..], key]).collect::<Vec<_>>());
+    let kinds = kinds.into_iter().map(|kind| String::from_utf8_lossy(&kind.text).into_owned());
+    let keys: Vec<(Vec<u8>, String)> =
+        keys.into_iter().zip(kinds).filter(|(_, kind)| kind != "none").collect();
+    let requests: Vec<Vec<&[u8]>> = keys.iter().flat_map(|(key, kind)| questions(key, kind)).collect();
+    let mut replies = client.call_all(&requests).into_iter();
+    let contents = keys.iter().map(|(key, kind)| {
+        let replies = replies.by_ref().take(questions(key, kind).len());
+        (key.clone(), replies.map(|reply| normal(kind, reply)).collect::<Vec<_>>())
+    });
+    contents.filter(|(_, replies)| replies[0].text != b"none").collect()
+}
+
+/// The requests whose replies tell everything about a key.
+fn questions<'k>(key: &'k [u8], kind: &str) -> Vec<Vec<&'k [u8]>> {
+    let questions: &[&str] = match kind {
+        "string" => &["GET K"],
+        "hash" => &["HGETALL K"],
+        "list" => &["LRANGE K 0 -1"],
+        "set" => &["SMEMBERS K"],
+        "zset" => &["ZRANGE K 0 -1 WITHSCORES"],
+        "stream" => &["XRANGE K - +", "XINFO STREAM K"],
+        other => panic!("a key of type {other}"),
+    };
+    let word = |word: &'static str| if word == "K" { key } else { word.as_bytes() };
+    let all = ["TYPE K", "PEXPIRETIME K"].iter().chain(questions);
+    all.map(|question| question.split(' ').map(word).collect()).collect()
+}
+
+/// Sorts a reply without an order, and leaves out what depends on the node.
+fn normal(kind: &str, mut reply: Frame) -> Frame {
+    match kind {
+        "hash" => sort(&mut reply, 2),
+        "set" => sort(&mut reply, 1),
+        // Of XINFO, the last id, the number of entries ever added, and the highest deleted id are compared.
+        "stream" if reply.items.first().is_some_and(|item| item.text == b"length") => {
+            let counted = reply.items.into_iter().filter(|item| item.kind != '*');
+            let counted = counted.skip_while(|item| item.text != b"last-generated-id");
+            reply.items = counted.take(8).collect();
+        }
+        _ => {}
+    }
+    reply
+}
+
+fn sort(frame: &mut Frame, step: usize) {
+    let mut groups: Vec<Vec<Frame>> = frame.items.chunks(step).map(<[Frame]>::to_vec).collect();
+    groups.sort_by(|a, b| a[0].text.cmp(&b[0].text));
+    frame.items = groups.concat();
+}

@@ -1,0 +1,11 @@
+//! Tools for the data in a sheet.
+//!
+//! - [`tables`]: sort, filter, fill, freeze and move. [`outline`]: row and column groups. [`charts`]: charts.
+//! - [`names`]: named ranges. [`notes`]: notes and drop-down lists. [`find`]: find and replace.
+
+pub(crate) mod charts;
+pub(crate) mod find;
+pub(crate) mod names;
+pub(crate) mod notes;
+pub(crate) mod outline;
+pub(crate) mod tables;

@@ -1,0 +1,156 @@
+//! Goes to cells by their names, and gives names to cells.
+
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use relm4::gtk;
+use rustidocs_editor::Operation;
+use rustidocs_sheet::SheetId;
+use rustidocs_sheet::data::names::is_usable_name;
+
+use crate::i18n::tr;
+use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::selection::{CellRange, Position};
+use crate::ui::named::{icon_button, named};
+
+/// Most names in the list. The list scrolls, but nobody reads more.
+const LISTED_MAX: usize = 500;
+
+/// Height at which the list begins to scroll, pixels.
+const LIST_HEIGHT_MAX: i32 = 320;
+
+impl Binding {
+    /// Goes to the cells with this name, such as `B12`, `Sheet2!B7` or `Prices`. A new name is given to the
+    /// selected cells.
+    pub(crate) fn go(self: &Rc<Self>, name: &str) {
+        let name = name.trim();
+        let here = self.shown.borrow().clone();
+        let (place, is_known) = {
+            let replica = self.replica.borrow();
+            let workbook = replica.workbook();
+            (workbook.place(name, &here), workbook.known_name(name).is_some())
+        };
+        if let Some((sheet, range)) = place {
+            self.go_to(&sheet, range);
+            self.focus();
+        } else if !is_known && self.editable.get() && is_usable_name(name) {
+            self.run(Operation::NameCells { range: self.range_ref(), name: name.to_owned() });
+            self.focus();
+            (self.report)(BindingEvent::Message(tr!("The selected cells are called “{name}” now.", name)));
+        } else {
+            // The typed name stays, so that the person can correct it.
+            (self.report)(BindingEvent::Message(tr!("There is no cell “{name}”.", name)));
+        }
+    }
+
+    /// Selects cells of any sheet.
+    pub(crate) fn go_to(self: &Rc<Self>, sheet: &SheetId, range: CellRange) {
+        if !self.replica.borrow().workbook().is_shown(sheet) {
+            return (self.report)(BindingEvent::Message(tr("These cells are in a hidden sheet.").into()));
+        }
+        let place = self.replica.borrow().workbook().sheets().iter().position(|other| other.id() == sheet);
+        if let Some(place) = place {
+            self.turn_to(place);
+        }
+        self.parts.grid.select(range.into());
+        self.parts.grid.reveal(Position { row: range.first_row, col: range.first_col });
+    }
+
+    /// Lets the button beside the name box open the list of names.
+    pub(crate) fn attach_names(self: &Rc<Self>) {
+        let binding = Rc::downgrade(self);
+        self.parts.bar.names().set_create_popup_func(move |button| {
+            if let Some(binding) = binding.upgrade() {
+                button.set_popover(Some(&binding.list_of_names()));
+            }
+        });
+    }
+
+    /// Adds the row of the list in which a person makes a name.
+    fn add_new_name(self: &Rc<Self>, rows: &gtk::Grid, row: i32, popover: &gtk::Popover) {
+        let (name, cells): (gtk::Entry, gtk::Entry) =
+            (named(tr("New name")), named(tr("What it stands for")));
+        name.set_placeholder_text(Some(tr("New name")));
+        name.set_width_chars(12);
+        cells.set_text(&format!("={}", self.range().name()));
+        let add = icon_button("list-add-symbolic", tr("Add the name"));
+        add.add_css_class("flat");
+        rows.attach(&name, 0, row, 1, 1);
+        rows.attach(&cells, 1, row, 1, 1);
+        rows.attach(&add, 2, row, 1, 1);
+        for entry in [&name, &cells] {
+            let add = add.downgrade();
+            entry.connect_activate(move |_| add.upgrade().iter().for_each(ButtonExt::emit_clicked));
+        }
+        let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
+        add.connect_clicked(move |_| {
+            if let Some((binding, popover)) = binding.upgrade().zip(popover.upgrade()) {
+                popover.popdown();
+                binding.run(Operation::DefineName {
+                    name: name.text().trim().into(),
+                    formula: cells.text().into(),
+                });
+            }
+        });
+    }
+
+    fn list_of_names(self: &Rc<Self>) -> gtk::Popover {
+        let popover = gtk::Popover::new();
+        let names: Vec<(String, String)> = {
+            let replica = self.replica.borrow();
+            let names = replica.workbook().listed_names().take(LISTED_MAX);
+            names.map(|(name, formula)| (name.to_owned(), formula)).collect()
+        };
+        if names.is_empty() && !self.editable.get() {
+            popover.set_child(Some(&gtk::Label::new(Some(tr("No cells have a name yet.")))));
+            return popover;
+        }
+        let rows = gtk::Grid::builder().row_spacing(4).column_spacing(6).build();
+        if self.editable.get() {
+            self.add_new_name(&rows, names.len() as i32, &popover);
+        }
+        for (at, (name, formula)) in names.into_iter().enumerate() {
+            let go = gtk::Button::builder().label(&name).css_classes(["flat"]).build();
+            let cells: gtk::Entry = named(&tr!("Cells of {name}", name));
+            cells.set_text(&formula);
+            cells.set_width_chars(22);
+            cells.set_editable(self.editable.get());
+            let remove = icon_button("user-trash-symbolic", &tr!("Remove the name {name}", name));
+            remove.add_css_class("flat");
+            remove.set_sensitive(self.editable.get());
+            let does = |act: fn(&Rc<Binding>, &str, &str)| {
+                let (binding, popover, name) = (Rc::downgrade(self), popover.downgrade(), name.clone());
+                move |formula: &str| {
+                    if let Some(popover) = popover.upgrade() {
+                        popover.popdown();
+                    }
+                    if let Some(binding) = binding.upgrade() {
+                        act(&binding, &name, formula);
+                    }
+                }
+            };
+            let goes = does(|binding, name, _| binding.go(name));
+            go.connect_clicked(move |_| goes(""));
+            let define = does(|binding, name, formula| {
+                binding.run(Operation::DefineName { name: name.to_owned(), formula: formula.to_owned() });
+            });
+            cells.connect_activate(move |entry| define(&entry.text()));
+            let forget = does(|binding, name, _| {
+                binding.run(Operation::DefineName { name: name.to_owned(), formula: String::new() });
+            });
+            remove.connect_clicked(move |_| forget(""));
+            let row = at as i32;
+            rows.attach(&go, 0, row, 1, 1);
+            rows.attach(&cells, 1, row, 1, 1);
+            rows.attach(&remove, 2, row, 1, 1);
+        }
+        let scroll = gtk::ScrolledWindow::builder()
+            .child(&rows)
+            .hscrollbar_policy(gtk::PolicyType::Never)
+            .propagate_natural_height(true)
+            .max_content_height(LIST_HEIGHT_MAX)
+            .build();
+        popover.set_child(Some(&scroll));
+        popover
+    }
+}

@@ -1,0 +1,263 @@
+//! Notes on cells, and lists from which people choose their content.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use gtk::gdk::Key;
+use gtk::prelude::*;
+use gtk::{gdk, glib};
+use relm4::gtk;
+use rustidocs_calc::view::validation::Offer;
+use rustidocs_editor::Operation;
+use rustidocs_sheet::data::notes::words;
+use rustidocs_sheet::{CellKey, CellRange, SheetId};
+
+use crate::i18n::tr;
+use crate::sheet::binding::editing::background::{NOT_DONE, Places};
+use crate::sheet::binding::editing::typing::DELETED;
+use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::selection::Position;
+use crate::ui::named::named;
+
+/// Size of the field for a note, pixels.
+const NOTE_SIZE: (i32, i32) = (240, 90);
+/// Most words in a list. Each is a widget, and nobody reads more.
+const LISTED_MAX: usize = 500;
+/// Height at which a list begins to scroll, pixels.
+const LIST_HEIGHT_MAX: i32 = 280;
+
+impl Binding {
+    /// Sets the name of the person at this window. It stands before their notes.
+    pub(in crate::sheet) fn set_person(&self, name: String) {
+        self.person.replace(name);
+    }
+
+    /// Gives the grid the notes of the shown sheet, and tells it if the active cell has a list.
+    pub(crate) fn show_notes(&self) {
+        let notes: Option<BTreeMap<Position, Rc<str>>> = self.with_sheet(|_, sheet| {
+            let all = CellRange::between(
+                Position::default(),
+                Position { row: sheet.rows().len(), col: sheet.cols().len() },
+            );
+            sheet.notes_in(all).into_iter().map(|(at, note)| (at, words(note).into())).collect()
+        });
+        let notes = notes.unwrap_or_default();
+        if self.parts.grid.read(|model| model.notes != notes) {
+            self.parts.grid.update(|model| model.notes = notes);
+        }
+        self.show_choosable();
+    }
+
+    /// Tells the grid if the active cell has a list.
+    pub(crate) fn show_choosable(&self) {
+        let choosable = self.editable.get() && self.has_choices();
+        if self.parts.grid.read(|model| model.choosable != choosable) {
+            self.parts.grid.update(|model| model.choosable = choosable);
+        }
+    }
+
+    fn has_choices(&self) -> bool {
+        let (at, shown) = (self.selection().active, self.shown.borrow());
+        self.replica.borrow().workbook().validation_at(&shown, at).is_some()
+    }
+
+    /// The list of the active cell.
+    fn offer(&self) -> Option<Offer> {
+        let (at, shown) = (self.selection().active, self.shown.borrow());
+        self.values.borrow().offer(self.replica.borrow().workbook(), &shown, at)
+    }
+
+    /// Opens the note of the active cell. The person writes in a field of their own, below what others wrote.
+    /// It is stored when it closes.
+    pub(crate) fn open_note(self: &Rc<Self>) {
+        if !self.editable.get() {
+            return;
+        }
+        let (at, sheet, person) =
+            (self.selection().active, self.shown.borrow().clone(), self.person.borrow().clone());
+        let key = self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten();
+        let Some(key) = key else { return };
+        let note = self.with_sheet(|_, sheet| sheet.note(key).cloned()).flatten().unwrap_or_default();
+        let column = gtk::Box::new(gtk::Orientation::Vertical, 6);
+        for (author, text) in note.iter().filter(|(author, _)| **author != person) {
+            let words = format!("{author}: {text}");
+            column.append(
+                &gtk::Label::builder().label(words).xalign(0.0).wrap(true).max_width_chars(34).build(),
+            );
+        }
+        let own = gtk::Label::builder().label(&person).xalign(0.0).css_classes(["heading"]).build();
+        let field: gtk::TextView = named(tr("Your note on this cell"));
+        field.set_wrap_mode(gtk::WrapMode::WordChar);
+        field.buffer().set_text(note.get(&person).map_or("", |text| text));
+        let scroll = gtk::ScrolledWindow::builder().child(&field).has_frame(true).build();
+        scroll.set_size_request(NOTE_SIZE.0, NOTE_SIZE.1);
+        column.append(&own);
+        column.append(&scroll);
+        let popover = self.popover(at, &column);
+        let binding = Rc::downgrade(self);
+        let text = field.buffer();
+        popover.connect_closed(move |_| {
+            let Some(binding) = binding.upgrade() else { return };
+            let text = text.text(&text.start_iter(), &text.end_iter(), false);
+            binding.store_note(&sheet, key, text.into());
+            binding.focus();
+        });
+        popover.popup();
+        field.grab_focus();
+    }
+
+    /// Stores a note. Its cell may have moved meanwhile.
+    fn store_note(self: &Rc<Self>, sheet: &SheetId, key: CellKey, text: String) {
+        let sheet = sheet.clone();
+        self.when_back(Places::ANY, move |binding| {
+            let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
+            match at {
+                Some((row, col)) if binding.editable.get() => {
+                    binding.run_then(
+                        &sheet,
+                        Operation::Note { at: Position { row, col }.into(), text },
+                        |_| {},
+                    );
+                }
+                // The note is closed, so the person gets the text back with the reason.
+                _ if !text.is_empty() => {
+                    let why = if at.is_none() { tr(DELETED) } else { tr(NOT_DONE) };
+                    (binding.report)(BindingEvent::Message(tr!("{why} You wrote: {text}", why, text)));
+                }
+                _ => {}
+            }
+        });
+    }
+
+    /// Opens the list of the active cell. The chosen word is typed into the cell.
+    pub(crate) fn choose(self: &Rc<Self>) {
+        self.end_typing();
+        let Some(Offer { mut words, .. }) = self.offer().filter(|_| self.editable.get()) else { return };
+        let more = words.len().saturating_sub(LISTED_MAX);
+        words.truncate(LISTED_MAX);
+        let (at, sheet) = (self.selection().active, self.shown.borrow().clone());
+        let Some(key) = self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten() else { return };
+        let list = gtk::ListBox::builder().selection_mode(gtk::SelectionMode::Browse).build();
+        for word in &words {
+            let label = gtk::Label::builder()
+                .label(&word.shown)
+                .xalign(0.0)
+                .margin_start(6)
+                .margin_end(6)
+                .margin_top(3)
+                .margin_bottom(3);
+            list.append(&label.build());
+        }
+        if more > 0 {
+            let words = tr!("{more} more: type them into the cell", more);
+            list.append(&gtk::Label::builder().label(words).css_classes(["dim-label"]).build());
+        }
+        let scroll = gtk::ScrolledWindow::builder()
+            .child(&list)
+            .hscrollbar_policy(gtk::PolicyType::Never)
+            .propagate_natural_height(true)
+            .propagate_natural_width(true)
+            .max_content_height(LIST_HEIGHT_MAX)
+            .build();
+        let popover = self.popover(at, &scroll);
+        popover.set_has_arrow(false);
+        popover.set_halign(gtk::Align::Start);
+        let (binding, closed) = (Rc::downgrade(self), popover.downgrade());
+        list.connect_row_activated(move |_, row| {
+            if let Some(popover) = closed.upgrade() {
+                popover.popdown();
+            }
+            let word = usize::try_from(row.index()).ok().and_then(|index| words.get(index));
+            let (Some(binding), Some(word)) = (binding.upgrade(), word) else { return };
+            // The cell may have moved meanwhile.
+            let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
+            if let Some((row, col)) = at {
+                let (at, text) = (Position { row, col }.into(), word.typed.clone());
+                binding.run_then(&sheet, Operation::Type { at, text }, |_| {});
+            }
+        });
+        let binding = Rc::downgrade(self);
+        popover.connect_closed(move |_| binding.upgrade().iter().for_each(|binding| binding.focus()));
+        popover.popup();
+        if let Some(first) = list.row_at_index(0) {
+            list.select_row(Some(&first));
+            first.grab_focus();
+        }
+    }
+
+    /// Asks for the list of the selected cells.
+    pub(crate) fn ask_choices(self: &Rc<Self>) {
+        let known = self.offer();
+        let words: gtk::Entry = named(tr("List of the selected cells"));
+        words.set_text(known.as_ref().map_or("", |known| &known.source));
+        words.set_placeholder_text(Some("yes, no, maybe"));
+        words.set_width_chars(30);
+        let hint = tr("Words with commas between them, or cells such as =A1:A9");
+        let hint = gtk::Label::builder().label(hint).xalign(0.0).css_classes(["dim-label"]).build();
+        let strict = gtk::CheckButton::with_label(tr("Refuse anything else"));
+        strict.set_active(known.as_ref().is_none_or(|known| known.strict));
+        let (set, remove) = (gtk::Button::with_label(tr("Set List")), gtk::Button::with_label(tr("No List")));
+        set.add_css_class("suggested-action");
+        remove.set_sensitive(known.is_some());
+        let buttons = gtk::Box::builder().spacing(6).halign(gtk::Align::End).build();
+        buttons.append(&remove);
+        buttons.append(&set);
+        let column = gtk::Box::new(gtk::Orientation::Vertical, 8);
+        column.append(&words);
+        column.append(&hint);
+        column.append(&strict);
+        column.append(&buttons);
+        let popover = self.popover(self.selection().active, &column);
+        let does = |keeps: bool| {
+            let (binding, popover) = (Rc::downgrade(self), popover.downgrade());
+            let (words, strict) = (words.downgrade(), strict.downgrade());
+            move || {
+                let (Some(binding), Some(popover)) = (binding.upgrade(), popover.upgrade()) else { return };
+                let source = words.upgrade().filter(|_| keeps).map(|words| words.text().to_string());
+                let strict = strict.upgrade().is_some_and(|strict| strict.is_active());
+                popover.popdown();
+                binding.run(Operation::Validate {
+                    range: binding.range_ref(),
+                    source: source.unwrap_or_default(),
+                    strict,
+                });
+                binding.focus();
+            }
+        };
+        let (sets, enters, removes) = (does(true), does(true), does(false));
+        set.connect_clicked(move |_| sets());
+        words.connect_activate(move |_| enters());
+        remove.connect_clicked(move |_| removes());
+        popover.popup();
+        words.grab_focus();
+    }
+
+    /// A popover at a cell. Escape closes it.
+    fn popover(&self, at: Position, child: &impl IsA<gtk::Widget>) -> gtk::Popover {
+        let grid = &self.parts.grid;
+        grid.reveal(at);
+        let (x, y, width, height) = grid.cell_area(at);
+        let popover = gtk::Popover::builder().child(child).position(gtk::PositionType::Bottom).build();
+        popover.set_pointing_to(Some(&gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32)));
+        popover.set_parent(grid);
+        let keys = gtk::EventControllerKey::new();
+        keys.set_propagation_phase(gtk::PropagationPhase::Capture);
+        keys.connect_key_pressed(|keys, key, _, modifiers| {
+            let ends = key == Key::Escape
+                || key == Key::Return && modifiers.contains(gdk::ModifierType::CONTROL_MASK);
+            match keys.widget().and_downcast::<gtk::Popover>().filter(|_| ends) {
+                Some(popover) => {
+                    popover.popdown();
+                    glib::Propagation::Stop
+                }
+                None => glib::Propagation::Proceed,
+            }
+        });
+        popover.add_controller(keys);
+        popover.connect_closed(|popover| {
+            let popover = popover.clone();
+            glib::idle_add_local_once(move || popover.unparent());
+        });
+        popover
+    }
+}

@@ -1,0 +1,310 @@
+//! What people do with tables: sort, filter, continue cells, freeze and move lines.
+
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use gtk::{gdk, gio};
+use relm4::{adw, gtk};
+use rustidocs_calc::Values;
+use rustidocs_calc::view::sort::SortKey;
+use rustidocs_editor::table_command::{SortBy, TypedCondition};
+use rustidocs_editor::{Operation, Refusal, TableOperation};
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::grid::address::column_name;
+use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
+use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
+
+use crate::i18n::{msgid, tr};
+use crate::sheet::binding::Binding;
+use crate::sheet::filter_popover::{self, ColumnFilter};
+use crate::sheet::grid::marks::FilterMark;
+use crate::sheet::grid::{DimensionEvent, Part, Shown};
+use crate::sheet::selection::{Position, Selection};
+use crate::sheet::sort_dialog::{self, SortTable};
+
+type Act = fn(&Rc<Binding>);
+
+/// Actions of the menus, with their words.
+pub(crate) const ACTIONS: [(&str, &str, Act); 16] = [
+    ("sort-up", msgid("Sort _A to Z"), |binding| binding.sort_by_active(false)),
+    ("sort-down", msgid("Sort _Z to A"), |binding| binding.sort_by_active(true)),
+    ("sort", msgid("_Sort by Several Columns…"), |binding| {
+        binding.with_values(binding.selection(), Binding::ask_sort)
+    }),
+    ("filter", msgid("_Filter On or Off"), |binding| binding.toggle_filter()),
+    ("insert-rows-below", msgid("Insert Rows _Below"), |binding| binding.insert_after(Axis::Row)),
+    ("insert-cols-after", msgid("Insert Columns _After"), |binding| binding.insert_after(Axis::Col)),
+    ("move-up", msgid("Move Rows _Up"), |binding| binding.step_lines(Axis::Row, false)),
+    ("move-down", msgid("Move Rows _Down"), |binding| binding.step_lines(Axis::Row, true)),
+    ("move-left", msgid("Move Columns _Left"), |binding| binding.step_lines(Axis::Col, false)),
+    ("move-right", msgid("Move Columns _Right"), |binding| binding.step_lines(Axis::Col, true)),
+    ("freeze-rows", msgid("Freeze up to This _Row"), |binding| binding.freeze(Axis::Row)),
+    ("freeze-cols", msgid("Freeze up to This _Column"), |binding| binding.freeze(Axis::Col)),
+    ("unfreeze", msgid("_Unfreeze All"), |binding| binding.unfreeze()),
+    ("fill-down", msgid("Fill _Down"), |binding| binding.copy_first(Axis::Row)),
+    ("fill-right", msgid("Fill _Right"), |binding| binding.copy_first(Axis::Col)),
+    ("fit", msgid("Fit _Width"), |binding| {
+        binding.fit(DimensionRange::selected(Axis::Col, &binding.selection()))
+    }),
+];
+
+/// Adds the menus of tables to the menu of a part.
+pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
+    let is_row = matches!(part, Part::Row(_) | Part::RowBorder(_));
+    let is_col = matches!(part, Part::Column(_) | Part::ColumnBorder(_));
+    let items = |names: &[&str]| {
+        let items = gio::Menu::new();
+        for (name, words, _) in ACTIONS.iter().filter(|(name, ..)| names.contains(name)) {
+            items.append(Some(tr(words)), Some(&format!("{group}.{name}")));
+        }
+        items
+    };
+    let mut lines = Vec::new();
+    if !is_col {
+        lines.extend(["insert-rows-below", "move-up", "move-down", "freeze-rows"]);
+    }
+    if !is_row {
+        lines.extend(["insert-cols-after", "move-left", "move-right", "freeze-cols", "fit"]);
+    }
+    lines.push("unfreeze");
+    let tables = gio::Menu::new();
+    tables.append_submenu(Some(tr("_Sort and Filter")), &items(&["sort-up", "sort-down", "sort", "filter"]));
+    tables.append_submenu(Some(tr("Move, F_reeze, Fit")), &items(&lines));
+    if !is_row && !is_col {
+        tables.append_submenu(Some(tr("_Fill")), &items(&["fill-down", "fill-right"]));
+    }
+    menu.append_section(None, &tables);
+}
+
+impl Binding {
+    pub(crate) fn lines_event(self: &Rc<Self>, event: DimensionEvent) {
+        self.end_typing();
+        match event {
+            DimensionEvent::FillTo { into, copies } => {
+                self.run_table(TableOperation::Autofill {
+                    from: self.range_ref(),
+                    into: Some(into.into()),
+                    copies,
+                });
+            }
+            DimensionEvent::FillDown => {
+                self.run_table(TableOperation::Autofill { from: self.range_ref(), into: None, copies: false })
+            }
+            DimensionEvent::Copy(axis) => self.copy_first(axis),
+            DimensionEvent::MoveTo(axis, to) => {
+                let (range, to) = (self.range_ref(), Some(to.into()));
+                self.run_table(TableOperation::Move { range, axis, to, back: false });
+            }
+            DimensionEvent::Step { axis, forward } => self.step_lines(axis, forward),
+            DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
+            DimensionEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
+            DimensionEvent::Fit(Part::ColumnBorder(at)) => {
+                self.fit(DimensionRange { axis: Axis::Col, at, count: 1 })
+            }
+            DimensionEvent::Fit(row) => self.resize(row, Axis::Row.usual_size()),
+            DimensionEvent::Filter => self.toggle_filter(),
+            DimensionEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
+        }
+    }
+
+    /// Connects the bar of the filter.
+    pub(crate) fn attach_filter(self: &Rc<Self>) {
+        let change = |operation: TableOperation| {
+            let binding = Rc::downgrade(self);
+            move || {
+                let operation = operation.clone();
+                if let Some(binding) = binding.upgrade() {
+                    binding.run_with_values(binding.selection(), |_| operation);
+                }
+            }
+        };
+        self.parts.filter.connect(change(TableOperation::Again), change(TableOperation::ShowAll));
+    }
+
+    pub(crate) fn run_table(self: &Rc<Self>, operation: TableOperation) {
+        self.run(Operation::Table(operation));
+    }
+
+    /// Carries out an operation when the formulas are computed. It gets the place that `cells` have by then.
+    pub(crate) fn run_with_values(
+        self: &Rc<Self>,
+        cells: Selection,
+        operation: impl FnOnce(Selection) -> TableOperation + 'static,
+    ) {
+        self.with_values(cells, |binding, _, cells| binding.run_table(operation(cells)));
+    }
+
+    fn copy_first(self: &Rc<Self>, axis: Axis) {
+        self.run(Operation::Fill { range: self.range_ref(), axis });
+    }
+
+    fn insert_after(self: &Rc<Self>, axis: Axis) {
+        self.run_table(TableOperation::InsertAfter { range: self.range_ref(), axis });
+    }
+
+    fn step_lines(self: &Rc<Self>, axis: Axis, forward: bool) {
+        self.run_table(TableOperation::Move { range: self.range_ref(), axis, to: None, back: !forward });
+    }
+
+    pub(crate) fn freeze(self: &Rc<Self>, axis: Axis) {
+        let lines = DimensionRange::selected(axis, &self.selection());
+        self.run_table(TableOperation::Freeze { axis, count: lines.at + lines.count });
+    }
+
+    fn unfreeze(self: &Rc<Self>) {
+        self.run_table(TableOperation::Freeze { axis: Axis::Row, count: 0 });
+        self.run_table(TableOperation::Freeze { axis: Axis::Col, count: 0 });
+    }
+
+    // Sorting
+
+    pub(crate) fn sort_by_active(self: &Rc<Self>, down: bool) {
+        self.run_with_values(self.selection(), move |cells| {
+            let by = vec![SortBy { col: cells.active.col.into(), down }];
+            TableOperation::Sort { range: cells.into(), by, header: None }
+        });
+    }
+
+    fn ask_sort(self: &Rc<Self>, values: &Values, selection: Selection) {
+        let Some(region) = self.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() else {
+            return self.refuse(&Refusal::NoTable);
+        };
+        let Some(window) = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>() else { return };
+        let CellRange { first_row, first_col, last_col, .. } = region.range;
+        let letters: Vec<String> =
+            (first_col..=last_col).map(|col| tr!("Column {name}", name = column_name(col))).collect();
+        let name = |sheet: &Sheet, col: usize| {
+            let key = sheet.key_at(first_row, col);
+            key.map(|key| values.shown(sheet, key)).filter(|name| !name.is_empty())
+        };
+        let names = self.with_sheet(|_, sheet| {
+            let names = letters.iter().zip(first_col..);
+            names.map(|(letter, col)| name(sheet, col).unwrap_or_else(|| letter.clone())).collect()
+        });
+        let chosen = selection.active.col.clamp(first_col, last_col) - first_col;
+        let names = [names.unwrap_or_default(), letters];
+        let binding = Rc::downgrade(self);
+        sort_dialog::open(
+            &window,
+            SortTable { names, first_col, chosen, header: region.header },
+            move |header, keys| {
+                let Some(binding) = binding.upgrade() else { return };
+                let by = keys
+                    .iter()
+                    .map(|&SortKey { col, descending }| SortBy { col: col.into(), down: descending });
+                let (by, header) = (by.collect(), Some(header));
+                binding.run_with_values(binding.selection(), move |cells| TableOperation::Sort {
+                    range: cells.into(),
+                    by,
+                    header,
+                });
+            },
+        );
+    }
+
+    // The filter
+
+    pub(crate) fn toggle_filter(self: &Rc<Self>) {
+        self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
+    }
+
+    pub(crate) fn set_condition(
+        self: &Rc<Self>,
+        col: usize,
+        condition: Option<TypedCondition>,
+        everybody: bool,
+    ) {
+        self.run_with_values(self.cell_in(col), move |cell| TableOperation::Condition {
+            col: cell.active.col.into(),
+            condition,
+            everybody,
+        });
+    }
+
+    /// The cell of a column in the active row.
+    fn cell_in(&self, col: usize) -> Selection {
+        Selection::cell(Position { col, ..self.selection().active })
+    }
+
+    fn open_filter(self: &Rc<Self>, values: &Values, cell: Selection) {
+        let col = cell.active.col;
+        let locale = self.replica.borrow().workbook().input_context().locale;
+        let limit = |number: f64| rustidocs_sheet::format::show(number, None, &locale);
+        let read = |sheet: &Sheet| {
+            let (filter, is_own) = sheet.filter()?;
+            let (row, _) = filter.place(sheet)?;
+            let condition = filter.conditions.get(&sheet.cols().at(col)?).cloned();
+            let limits = match &condition {
+                Some(Condition::Contains(text)) => [text.clone(), String::new()],
+                Some(Condition::Greater(number) | Condition::Less(number)) => [limit(*number), String::new()],
+                Some(Condition::Between(one, other)) => [limit(*one), limit(*other)],
+                _ => Default::default(),
+            };
+            let choices = values.choices(sheet, &filter, col);
+            let (for_all, editable) = (!is_own, self.editable.get());
+            Some((row, ColumnFilter { condition, limits, choices, for_all, editable }))
+        };
+        let Some((row, column)) = self.with_sheet(|_, sheet| read(sheet)).flatten() else { return };
+        let line = self.with_sheet(|_, sheet| sheet.cols().at(col)).flatten();
+        // The filter may hide the active cell. Then a person would type into it unseen.
+        self.parts.grid.select(Selection::cell(Position { row, col }));
+        let (x, y, width, height) = self.parts.grid.button_area(Position { row, col });
+        let at = gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32);
+        let binding = Rc::downgrade(self);
+        filter_popover::open(&self.parts.grid, at, &column, move |condition, for_all| {
+            let Some(binding) = binding.upgrade() else { return true };
+            let context = *binding.replica.borrow().workbook().input_context();
+            if condition.clone().is_some_and(|typed| typed.read(&context).is_err()) {
+                return false;
+            }
+            // The column may have moved meanwhile.
+            let col = binding.with_sheet(|_, sheet| sheet.cols().position(line?)).flatten();
+            let Some(col) = col else { return true };
+            binding.set_condition(col, condition, for_all);
+            true
+        });
+    }
+
+    /// Shows frozen lines, and the buttons and the bar of the filter.
+    pub(crate) fn show_marks(&self) {
+        let values = self.values.borrow();
+        let marks = self.with_sheet(|_, sheet| {
+            let frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
+            let filter = sheet.filter().and_then(|(filter, is_own)| {
+                let (row, cols) = filter.place(sheet)?;
+                let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
+                let rows = values.rows_of_filter(sheet, &filter);
+                let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
+                let whose = if is_own { tr("only for you") } else { tr("for everybody") };
+                let words = (!filter.conditions.is_empty() || shown < all)
+                    .then(|| tr!("{shown} of {all} rows, {whose}", shown, all, whose));
+                Some((FilterMark { row, cols, set }, words))
+            });
+            (frozen, filter)
+        });
+        drop(values);
+        let (frozen, filter) = marks.unwrap_or_default();
+        let (filter, words) = filter.unzip();
+        self.parts.filter.show(words.flatten().as_deref());
+        let groups = self.groups();
+        self.parts.grid.update(|model| {
+            (model.marks.frozen, model.marks.filter) = (frozen, filter);
+            model.marks.set_groups(groups);
+        });
+    }
+
+    // Sizes
+
+    /// Makes columns as wide as their longest texts.
+    fn fit(self: &Rc<Self>, cols: DimensionRange) {
+        let values = self.values.borrow().clone();
+        let measure = |col: usize| {
+            let longest = self.with_sheet(|_, sheet| values.longest(sheet, col, FITTED_CELLS_MAX));
+            let widths =
+                longest.into_iter().flatten().map(|look| self.parts.grid.width_for(&Shown::from(look)));
+            (col.into(), widths.fold(0.0, f64::max))
+        };
+        let widths = (cols.at..).take(cols.count.min(FITTED_COLS_MAX)).map(measure).collect();
+        self.run_table(TableOperation::Fit { widths });
+    }
+}

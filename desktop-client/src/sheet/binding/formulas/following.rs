@@ -1,0 +1,122 @@
+//! Keeps the selection and an open formula with their cells while others insert, delete, move and rename.
+
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use relm4::gtk;
+use rustidocs_editor::Draft;
+use rustidocs_sheet::{Axis, CellKey, DimensionKey, SheetId};
+
+use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::selection::{Position, Selection};
+
+/// A formula that is being typed, with the ids of its cells.
+pub(crate) struct Unfinished {
+    /// Its marks are the caret, and start and end of the reference that was last made by pointing.
+    draft: Draft,
+    /// The corners of the cells of that reference.
+    pointed: Option<[CellKey; 2]>,
+}
+
+/// The selection, with the ids of its two rows and its two columns.
+pub(crate) struct Selected {
+    sheet: SheetId,
+    selection: Selection,
+    /// `None` if all of them are selected.
+    rows: Option<[DimensionKey; 2]>,
+    cols: Option<[DimensionKey; 2]>,
+}
+
+impl Binding {
+    /// The selection before updates of others are applied.
+    pub(crate) fn selected_so_far(&self) -> Option<Selected> {
+        let selection = self.parts.grid.read(|model| model.selection);
+        let Selection { active, extent } = selection;
+        self.with_sheet(|_, sheet| {
+            let ids = |axis: Axis, one: usize, other: usize| {
+                let all = sheet.dimension(axis);
+                (one.abs_diff(other) + 1 < all.len()).then_some([all.at(one)?, all.at(other)?])
+            };
+            let (rows, cols) =
+                (ids(Axis::Row, active.row, extent.row), ids(Axis::Col, active.col, extent.col));
+            Selected { sheet: sheet.id().clone(), selection, rows, cols }
+        })
+    }
+
+    /// Returns the new place of the selected cells, if they have moved. The selection goes there, so that the
+    /// next key changes the cell that the person chose.
+    pub(crate) fn followed(&self, before: &Selected) -> Option<Selection> {
+        let Selection { active, extent } = before.selection;
+        let moved = self.with_sheet(|_, sheet| {
+            let places = |axis: Axis, ids: Option<[DimensionKey; 2]>| {
+                let [one, other] = ids?.map(|id| sheet.dimension(axis).position(id));
+                one.zip(other)
+            };
+            let rows = places(Axis::Row, before.rows).unwrap_or((active.row, extent.row));
+            let cols = places(Axis::Col, before.cols).unwrap_or((active.col, extent.col));
+            Selection {
+                active: Position { row: rows.0, col: cols.0 },
+                extent: Position { row: rows.1, col: cols.1 },
+            }
+        });
+        // During long work the person may have chosen other cells.
+        let is_same = before.sheet == *self.shown.borrow()
+            && self.parts.grid.read(|model| model.selection) == before.selection;
+        moved.filter(|moved| is_same && *moved != before.selection)
+    }
+
+    /// Moves the selection without scrolling, and without ending an open edit.
+    pub(crate) fn move_selection(self: &Rc<Self>, to: Selection) {
+        self.parts.grid.update(|model| model.selection = to);
+        self.show_target();
+        self.show_tools();
+        self.describe();
+        self.tell_selection();
+        (self.report)(BindingEvent::Changed);
+    }
+
+    /// The formula that is being typed. `None` if there is none.
+    pub(crate) fn formula_so_far(&self) -> Option<Unfinished> {
+        let text = self.parts.text.text();
+        if !self.parts.editor.is_editing() {
+            return None;
+        }
+        let (home, _) = self.target.borrow().clone()?;
+        let caret = usize::try_from(self.typed_into().position()).ok()?;
+        let pointed = self.pointed.borrow().as_ref().map(|pointed| (pointed.start, pointed.end));
+        let (start, end) = pointed.unwrap_or((caret, caret));
+        let frame = self.parts.grid.read(|model| model.pointed);
+        let corners = frame.and_then(|frame| {
+            let key = |at: Position| self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten();
+            Some([key(frame.active)?, key(frame.extent)?])
+        });
+        let draft = Draft::new(&text, &[caret, start, end], self.replica.borrow().workbook(), &home)?;
+        Some(Unfinished { draft, pointed: corners })
+    }
+
+    /// Writes the formula again if its cells have other addresses now.
+    pub(crate) fn follow_cells(&self, formula: &Unfinished) {
+        let Some((text, marks)) = formula.draft.follow(self.replica.borrow().workbook()) else { return };
+        let [caret, start, end] = marks[..] else { return };
+        let is_unchanged = self.offered.borrow().as_deref() == Some(&*self.parts.text.text());
+        if is_unchanged {
+            self.offered.replace(Some(text.clone()));
+        }
+        let entry = self.typed_into();
+        self.parts.text.set_text(&text);
+        entry.set_position(caret as i32);
+        if let Some(pointed) = &mut *self.pointed.borrow_mut() {
+            (pointed.start, pointed.end, pointed.text) = (start, end, text);
+        }
+        let corners = formula.pointed.and_then(|corners| {
+            let at = |key| {
+                let (row, col) = self.with_sheet(|_, sheet| sheet.position(key)).flatten()?;
+                Some(Position { row, col })
+            };
+            Some(Selection { active: at(corners[0])?, extent: at(corners[1])? })
+        });
+        if corners.is_some() {
+            self.parts.grid.update(|model| model.pointed = corners);
+        }
+    }
+}

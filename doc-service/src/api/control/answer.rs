@@ -1,0 +1,125 @@
+//! Carries out requests and publishes the answers.
+
+use rustidocs_document::people::person::Person;
+use serde_json::{Value, json};
+use shared::names::{CONTROL_CHANNEL, DocumentId};
+
+use super::claim::claim;
+use super::request::{ControlMessage, Op, Request};
+use crate::auth::Claims;
+use crate::replica::calls::call::{Read, Task};
+use crate::replica::calls::{Call, Problem, Programs};
+use crate::runtime::announce::publish;
+use crate::service::Service;
+use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
+
+/// Carries out a request and publishes the answer, if this service is the first to claim it.
+pub async fn answer(programs: &Programs, message: ControlMessage) {
+    let service = programs.service();
+    let (id, reply, outcome) = match message {
+        ControlMessage::Nothing => return,
+        ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
+        ControlMessage::Deleted(document) => {
+            if let Ok(document) = document.parse() {
+                service.directory.deleted(&document).await;
+            }
+            return;
+        }
+        ControlMessage::Links(document) => {
+            return service.auth.links_changed(document.and_then(|id| id.parse().ok()).as_ref());
+        }
+        ControlMessage::Invalid { id, reply, why } => {
+            if !is_ours(service, &id).await {
+                return;
+            }
+            (id, reply, Err(Problem::invalid(why)))
+        }
+        ControlMessage::Request(Request { id, reply, op }) => {
+            if !is_ours(service, &id).await {
+                return;
+            }
+            let outcome = carry_out(programs, op).await;
+            (id, reply, outcome)
+        }
+    };
+    let answer = match outcome {
+        Ok(value) => json!({ "id": id, "ok": value }),
+        Err(Problem { words, code, pointer: None, .. }) => json!({ "id": id, "error": words, "code": code }),
+        Err(Problem { words, code, pointer, .. }) => {
+            json!({ "id": id, "error": words, "code": code, "pointer": pointer })
+        }
+    };
+    publish(&service.client, reply.as_deref().unwrap_or(CONTROL_CHANNEL), &answer).await;
+}
+
+async fn is_ours(service: &Service, id: &str) -> bool {
+    match claim(&service.client, id).await {
+        Ok(ours) => ours,
+        // Nobody can claim it, so every service answers. Otherwise nobody could delete a document now.
+        Err(error) if error.is_out_of_memory() => true,
+        Err(error) => {
+            tracing::warn!(%error, request = id, "a request was not claimed");
+            false
+        }
+    }
+}
+
+async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
+    // Whoever reaches the cluster may do everything.
+    let (service, everybody) =
+        (programs.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::of_everybody() });
+    match op {
+        Op::Open { document } => {
+            let id = document_id(&document)?;
+            service.directory.hold(&id).await.map_err(CatalogError::refused)?;
+            let mut answer = about(service, &id).await?;
+            answer["keys"] = json!({
+                "snapshot": id.snapshot_key(),
+                "state": id.state_key(),
+                "log": id.log_key(),
+                "meta": id.meta_key(),
+            });
+            answer["channel"] = id.channel().into();
+            Ok(answer)
+        }
+        Op::Create { kind, title, document, workspace, keep_deleted } => {
+            let new = NewDocument { kind, id: document, title, workspace, keep_deleted, folder: None };
+            Ok(json!(service.create(Catalog::describe(new)?).await?))
+        }
+        Op::List { workspace, search, offset, limit } => {
+            let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
+            Ok(json!({ "documents": documents }))
+        }
+        Op::Info { document } => Ok(about(service, &document_id(&document)?).await?),
+        Op::Rename { document, title } => {
+            Ok(json!(service.catalog.rename(service.info(&document_id(&document)?).await?, title).await?))
+        }
+        Op::Delete { document } => {
+            let id = document_id(&document)?;
+            service.delete(&id, &everybody).await?;
+            Ok(json!({ "id": id.as_str() }))
+        }
+        Op::Values { document, range, rendering, locale } => {
+            let call = Call::new(&everybody, locale.as_deref(), Task::Read(Read::Values(range, rendering)))?;
+            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
+        }
+        Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
+            let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
+            let mut call = Call::of_commands(&everybody, commands, locale, if_match, key)?;
+            call.author.name = name.map(|name| Person::new(&name, None).name);
+            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
+        }
+    }
+}
+
+async fn about(service: &Service, id: &DocumentId) -> Result<Value, CatalogError> {
+    let mut answer = json!(service.info(id).await?);
+    if let Some(clients) = service.directory.clients(id).await {
+        answer["clients"] = clients.into();
+    }
+    Ok(answer)
+}
+
+fn document_id(text: &str) -> Result<DocumentId, CatalogError> {
+    text.parse().map_err(CatalogError::refused)
+}

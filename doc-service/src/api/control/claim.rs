@@ -1,0 +1,22 @@
+//! Decides which of several services answers a request: the first that claims it.
+
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::time::Duration;
+
+/// Time that the cluster remembers a claim.
+const REMEMBERED: Duration = Duration::from_secs(10);
+
+/// Claims a request. Returns false if another service has claimed it.
+///
+/// # Errors
+///
+/// The cluster does not answer.
+pub async fn claim(client: &Client, id: &str) -> Result<bool, ClientError> {
+    let claim = Command::new("SET")
+        .key(format!("docs:control:request:{id}"))
+        .arg("claimed")
+        .arg("NX")
+        .arg("PX")
+        .arg(REMEMBERED.as_millis().to_string());
+    Ok(!client.call(claim).await?.is_null())
+}

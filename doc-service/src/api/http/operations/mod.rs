@@ -1,0 +1,9 @@
+//! Routes for operators and integrators.
+//!
+//! - [`health`]: `/healthz`, `/metrics` and `/cluster`. [`webhooks`]: `/webhooks`.
+//! - [`help`]: `/help`. [`openapi`]: `/openapi.json`.
+
+pub mod health;
+pub mod help;
+pub mod openapi;
+pub mod webhooks;

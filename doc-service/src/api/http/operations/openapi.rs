@@ -1,0 +1,90 @@
+//! `/openapi.json`: the description of the HTTP interface. It is generated from the handlers and their types.
+
+use std::sync::LazyLock;
+
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
+use utoipa::openapi::{Content, Ref, ResponseBuilder};
+use utoipa::{Modify, OpenApi};
+
+use super::{health, webhooks};
+use crate::api::http::NoQuery;
+use crate::api::http::documents::{
+    self, comments, content, events, excerpts, files, pictures, roots, shortcuts, trash, versions,
+};
+use crate::api::http::error::PROBLEM_TYPE;
+use crate::api::http::team::{access, links, members, session};
+use crate::replica::calls::call::ProblemDetails;
+
+#[derive(OpenApi)]
+#[openapi(
+    info(title = "RustiDocs", description = "Texts and spreadsheets that people and programs edit together."),
+    // Relative to this file, so it is right behind a proxy too.
+    servers((url = ".")),
+    paths(
+        documents::list, documents::create, documents::read, documents::rename, documents::delete,
+        content::read_values, content::write_values, content::append_rows, content::edit,
+        content::read_content, content::write_content, events::follow, pictures::add, pictures::read,
+        excerpts::cells, excerpts::charts, excerpts::chart,
+        versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
+        comments::list, comments::change,
+        shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,
+        members::list, members::add, members::change, members::remove, members::invite, members::share, members::audit,
+        session::ways, session::sign_in, session::sign_out,
+        trash::list, trash::restore, trash::purge,
+        files::import, crate::api::http::documents::text_files::paste, roots::list, roots::remove,
+        access::access, links::list, links::make, links::change, links::revoke,
+        webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
+    ),
+    components(schemas(ProblemDetails)),
+    // On loopback without a secret, nobody needs a token.
+    security(("token" = []), ()),
+    modifiers(&Common),
+)]
+struct Api;
+
+/// Adds what all operations have in common: the token, and the form of errors.
+struct Common;
+
+impl Modify for Common {
+    fn modify(&self, api: &mut utoipa::openapi::OpenApi) {
+        let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
+        api.components.get_or_insert_default().add_security_scheme("token", token);
+        let problem = |description| {
+            let details = Content::new(Some(Ref::from_schema_name("ProblemDetails")));
+            ResponseBuilder::new().description(description).content(PROBLEM_TYPE, details).build().into()
+        };
+        for path in api.paths.paths.values_mut() {
+            let operations =
+                [&mut path.get, &mut path.put, &mut path.post, &mut path.patch, &mut path.delete];
+            for operation in operations.into_iter().flatten() {
+                operation.responses.responses.extend([
+                    ("4XX".to_owned(), problem("The request is refused, and has changed nothing.")),
+                    ("5XX".to_owned(), problem("The service cannot do this now.")),
+                ]);
+            }
+        }
+    }
+}
+
+/// Returns the description (OpenAPI 3.1). It needs no token.
+pub async fn description(_: NoQuery) -> impl IntoResponse {
+    static JSON: LazyLock<String> = LazyLock::new(|| Api::openapi().to_json().unwrap_or_default());
+    ([(CONTENT_TYPE, "application/json")], JSON.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_schema_that_is_named_is_described() {
+        let api = Api::openapi();
+        let (json, schemas) = (api.to_json().unwrap(), api.components.unwrap().schemas);
+        for reference in json.split("#/components/schemas/").skip(1) {
+            let name = reference.split('"').next().unwrap();
+            assert!(schemas.contains_key(name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! `/access`: tells a client what it may do, so that it shows only what works.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
+use rustidocs_document::people::Access;
+use serde::Deserialize;
+use shared::names::DocumentId;
+
+use crate::api::http::{Caller, HttpError};
+use crate::service::Service;
+
+/// Query of the address.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AccessQuery {
+    /// The id of a document. Without it, the list is meant.
+    document: Option<String>,
+}
+
+/// Returns the sender's right to a document, or to the list of documents.
+///
+/// # Errors
+///
+/// The query is malformed, or the sender has no such right.
+#[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
+    responses((status = 200, description = "The right.", body = Access)))]
+pub async fn access(
+    State(service): State<Arc<Service>>,
+    Caller(claims): Caller,
+    query: Result<Query<AccessQuery>, QueryRejection>,
+) -> Result<Json<Access>, HttpError> {
+    let auth = &service.auth;
+    Ok(Json(match query?.0.document {
+        Some(id) => {
+            let id: DocumentId = id.parse().map_err(HttpError::bad_request)?;
+            auth.access(&claims, auth.role(&claims, &id).await?)
+        }
+        None => Access { links: false, ..auth.access(&claims, auth.role_in_list(&claims)?) },
+    }))
+}

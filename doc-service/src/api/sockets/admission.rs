@@ -1,0 +1,238 @@
+//! The places for connections.
+//!
+//! Every connection begins as a stranger, and is admitted when it has shown a right. Strangers have few
+//! places. When these are taken, a newcomer is not refused, because it may be somebody with a token. Instead,
+//! the oldest stranger of the address with the most strangers is evicted. An admitted connection is never
+//! evicted.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use shared::limits::{CONNECTIONS_MAX, OPEN_FILES_RESERVED, PERSON_CONNECTIONS_MAX, STRANGERS_MAX};
+use tokio::sync::watch;
+
+use crate::runtime::outbox::CloseReason;
+
+/// Open files with which the service has all its places.
+pub const OPEN_FILES_NEEDED: usize = CONNECTIONS_MAX + STRANGERS_MAX + OPEN_FILES_RESERVED;
+
+/// Numbers of connections.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Budget {
+    /// Those that have shown no right.
+    pub strangers: usize,
+    /// Those that have shown one.
+    pub admitted: usize,
+    /// Those of them that belong to one person: the WebSockets of its quota, and as many for HTTP.
+    pub per_person: usize,
+}
+
+/// The connections of the service.
+#[derive(Debug)]
+pub struct Admission {
+    budget: Budget,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// Number of the last connection.
+    last: u64,
+    /// The strangers of each network, by their numbers. A sender evicts its connection.
+    strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
+    stranger_count: usize,
+    admitted: usize,
+    /// Number of admitted connections by [holder](crate::auth::Claims::holder).
+    persons: HashMap<String, usize>,
+}
+
+/// The place of one connection. It is given back when this is dropped.
+#[derive(Debug)]
+pub struct Ticket {
+    admission: Arc<Admission>,
+    network: IpAddr,
+    number: u64,
+    evicted: watch::Receiver<bool>,
+    status: Mutex<Status>,
+}
+
+#[derive(Debug)]
+enum Status {
+    Stranger,
+    /// It counts for this holder, if people need tokens.
+    Admitted(Option<String>),
+}
+
+impl Budget {
+    /// Divides the open files that the process may have.
+    pub fn of(files: usize) -> Budget {
+        let connections = files - OPEN_FILES_RESERVED.min(files / 4);
+        let strangers = STRANGERS_MAX.min(connections / 4);
+        let admitted = CONNECTIONS_MAX.min(connections - strangers);
+        Budget { strangers, admitted, per_person: (2 * PERSON_CONNECTIONS_MAX).min(admitted / 2) }
+    }
+}
+
+impl Admission {
+    /// Makes the places of a service without connections.
+    pub fn new(budget: Budget) -> Admission {
+        Admission { budget, state: Mutex::default() }
+    }
+
+    /// Gives a new connection a place among the strangers. Also returns true if another one was evicted.
+    pub fn arrive(self: &Arc<Self>, peer: IpAddr) -> (Ticket, bool) {
+        let mut state = self.state.lock();
+        let is_full = state.stranger_count >= self.budget.strangers;
+        if is_full {
+            state.evict();
+        }
+        let (network, number) = (network(peer), state.last + 1);
+        let (evict, evicted) = watch::channel(false);
+        state.strangers.entry(network).or_default().insert(number, evict);
+        (state.last, state.stranger_count) = (number, state.stranger_count + 1);
+        let status = Mutex::new(Status::Stranger);
+        (Ticket { admission: Arc::clone(self), network, number, evicted, status }, is_full)
+    }
+}
+
+impl State {
+    fn evict(&mut self) {
+        let oldest = self
+            .strangers
+            .iter()
+            .filter_map(|(network, its)| Some((Reverse(its.len()), *its.first_key_value()?.0, *network)));
+        if let Some(evict) = oldest.min().and_then(|(_, number, network)| self.remove(network, number)) {
+            evict.send_replace(true);
+        }
+    }
+
+    /// Takes a connection from the strangers. Returns `None` if it is not among them.
+    fn remove(&mut self, network: IpAddr, number: u64) -> Option<watch::Sender<bool>> {
+        let its = self.strangers.get_mut(&network)?;
+        let evict = its.remove(&number)?;
+        if its.is_empty() {
+            self.strangers.remove(&network);
+        }
+        self.stranger_count -= 1;
+        Some(evict)
+    }
+
+    fn release(&mut self, holder: Option<&String>) {
+        self.admitted -= 1;
+        if let Some(holder) = holder
+            && let Some(count) = self.persons.get_mut(holder)
+        {
+            *count -= 1;
+            if *count == 0 {
+                self.persons.remove(holder);
+            }
+        }
+    }
+}
+
+impl Ticket {
+    /// Admits the connection of somebody who has shown a right. A connection counts for the first person who
+    /// uses it.
+    ///
+    /// # Errors
+    /// There is no place, so it stays a stranger. Or it was evicted already.
+    pub fn admit(&self, holder: Option<String>) -> Result<(), CloseReason> {
+        let mut status = self.status.lock();
+        if matches!(*status, Status::Admitted(_)) {
+            return Ok(());
+        }
+        let (budget, mut state) = (self.admission.budget, self.admission.state.lock());
+        if holder.as_ref().and_then(|holder| state.persons.get(holder)) >= Some(&budget.per_person) {
+            return Err(CloseReason::Full("connections with your link or token"));
+        }
+        if state.admitted >= budget.admitted || state.remove(self.network, self.number).is_none() {
+            return Err(CloseReason::Full("connections"));
+        }
+        state.admitted += 1;
+        if let Some(holder) = &holder {
+            *state.persons.entry(holder.clone()).or_default() += 1;
+        }
+        *status = Status::Admitted(holder);
+        Ok(())
+    }
+
+    /// Waits until the connection is evicted. That never happens to an admitted one.
+    pub async fn evicted(&self) {
+        if self.evicted.clone().wait_for(|is_evicted| *is_evicted).await.is_err() {
+            std::future::pending().await
+        }
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        let mut state = self.admission.state.lock();
+        match self.status.get_mut() {
+            Status::Stranger => drop(state.remove(self.network, self.number)),
+            Status::Admitted(holder) => state.release(holder.as_ref()),
+        }
+    }
+}
+
+/// Returns the part of an address that one machine cannot choose. With IPv6 it has a whole /64.
+fn network(peer: IpAddr) -> IpAddr {
+    match peer.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
+        address => address,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    fn admission() -> Arc<Admission> {
+        Arc::new(Admission::new(Budget { strangers: 4, admitted: 3, per_person: 2 }))
+    }
+
+    fn is_evicted(ticket: &Ticket) -> bool {
+        ticket.evicted().now_or_never().is_some()
+    }
+
+    #[test]
+    fn a_flood_from_one_network_evicts_only_its_own_connections() {
+        let admission = admission();
+        let arrive = |peer: &str| admission.arrive(peer.parse().unwrap()).0;
+        let (slow, admitted) = (arrive("192.0.2.1"), arrive("2001:db8::1"));
+        admitted.admit(None).unwrap();
+        let flood: Vec<Ticket> = (0..10).map(|host| arrive(&format!("2001:db8::{host}"))).collect();
+        assert!(!is_evicted(&slow) && !is_evicted(&admitted));
+        assert_eq!(flood.iter().position(|ticket| !is_evicted(ticket)), Some(7));
+        assert!(flood[0].admit(None).is_err() && slow.admit(None).is_ok());
+        drop((slow, admitted, flood));
+        let state = admission.state.lock();
+        assert_eq!((state.strangers.len(), state.stranger_count, state.admitted), (0, 0, 0));
+    }
+
+    #[test]
+    fn one_person_leaves_places_for_others() {
+        let admission = admission();
+        let admit = |holder: &str| {
+            let (ticket, _) = admission.arrive([127, 0, 0, 1].into());
+            ticket.admit(Some(holder.to_owned())).map(|()| ticket).map_err(|reason| reason.to_string())
+        };
+        let (first, _second) = (admit("ana").unwrap(), admit("ana").unwrap());
+        assert!(admit("ana").unwrap_err().contains("with your link"));
+        let _ben = admit("ben").unwrap();
+        assert!(admit("cleo").unwrap_err().starts_with("too many connections,"));
+        drop(first);
+        assert!(admit("ana").is_ok());
+    }
+
+    #[test]
+    fn the_service_keeps_open_files_for_itself() {
+        assert_eq!(Budget::of(1_024), Budget { strangers: 192, admitted: 576, per_person: 288 });
+        let all = Budget::of(OPEN_FILES_NEEDED);
+        assert_eq!((all.strangers, all.admitted), (STRANGERS_MAX, CONNECTIONS_MAX));
+    }
+}

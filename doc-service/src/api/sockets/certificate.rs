@@ -1,0 +1,81 @@
+//! The certificate of the service, for HTTPS and encrypted WebSockets. It is read anew without a restart:
+//! open connections go on, and new ones use the new certificate.
+
+use std::io;
+use std::sync::Arc;
+
+use parking_lot::RwLock;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, sleep, timeout};
+use rustidocs_runtime::tls::pem::{BadPem, Identity};
+use rustidocs_runtime::tls::{ClientCertificates, ServerTls, Versions};
+use shared::limits::{TLS_FILES_LOOK_MS, TLS_HANDSHAKE_MS_MAX};
+
+use crate::config::CertificateFiles;
+
+/// The only protocol that the service speaks over TLS.
+const PROTOCOLS: &[&str] = &["http/1.1"];
+
+/// A certificate in use.
+#[derive(Debug)]
+pub struct Certificate {
+    files: CertificateFiles,
+    /// What the files held, and the server's end that was made of it.
+    present: RwLock<(Identity, ServerTls)>,
+}
+
+impl Certificate {
+    /// Reads the files.
+    ///
+    /// # Errors
+    /// One of them cannot be used.
+    pub fn read(files: CertificateFiles) -> Result<Certificate, BadPem> {
+        let identity = Identity::read(&files.certificate, &files.key)?;
+        let tls = server(&identity)?;
+        Ok(Certificate { files, present: RwLock::new((identity, tls)) })
+    }
+
+    /// Encrypts the connection of a client.
+    ///
+    /// # Errors
+    /// The client does not speak TLS, refuses the certificate, or takes too long.
+    pub async fn encrypt(&self, socket: TcpStream) -> io::Result<TcpStream> {
+        let mut socket = socket.with_server_tls(&self.present.read().1.clone())?;
+        timeout(Duration::from_millis(TLS_HANDSHAKE_MS_MAX), socket.handshake()).await??;
+        Ok(socket)
+    }
+
+    /// Uses the files anew whenever they have changed. Never returns.
+    pub async fn renew(self: Arc<Certificate>) {
+        let mut trouble = None;
+        loop {
+            sleep(Duration::from_millis(TLS_FILES_LOOK_MS)).await;
+            let reader = Arc::clone(&self);
+            let Ok(renewed) = task::spawn_blocking(move || reader.look()).await else { continue };
+            let now = renewed.as_ref().err().map(ToString::to_string);
+            match renewed {
+                Ok(true) => tracing::info!("a new certificate is used from now on"),
+                // Somebody may be writing the files. An error that repeats is logged once.
+                Err(error) if trouble != now => tracing::warn!(%error, "the old certificate stays"),
+                _ => {}
+            }
+            trouble = now;
+        }
+    }
+
+    /// Reads the files. Returns true if they have changed.
+    fn look(&self) -> Result<bool, BadPem> {
+        let identity = Identity::read(&self.files.certificate, &self.files.key)?;
+        if identity == self.present.read().0 {
+            return Ok(false);
+        }
+        let tls = server(&identity)?;
+        *self.present.write() = (identity, tls);
+        Ok(true)
+    }
+}
+
+fn server(identity: &Identity) -> Result<ServerTls, BadPem> {
+    ServerTls::new(identity, &ClientCertificates::Ignored, &Versions::default(), PROTOCOLS)
+}

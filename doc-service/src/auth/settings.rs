@@ -1,0 +1,225 @@
+//! The part of the command line about rights: keys of tokens, and pages that may use the service.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use rustidocs_oidc::Provider;
+
+use crate::auth::allowed_origins::{self, AllowedOrigins};
+use crate::auth::jwks::{JwksSettings, JwksSource};
+use crate::auth::keys::AUDIENCE;
+use crate::auth::sign_in::OidcSettings;
+use crate::runtime::bad_settings::BadSettings;
+
+/// File of the secret in the folder of the documents.
+pub const SECRET_FILE: &str = "secret";
+
+#[derive(Debug, Clone, Default, clap::Args)]
+#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
+pub struct RightsFlags {
+    /// The secret that signs tokens, made at the first start if it is missing. It is needed where other
+    /// machines reach the service. Default with --data, and without --public-key: DIR/secret
+    #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
+    pub secret_file: Option<String>,
+    /// The public key (PEM: Ed25519, P-256 or RSA) of a program that signs tokens
+    #[arg(long, env = "RUSTIDOCS_PUBLIC_KEY", value_name = "FILE")]
+    pub public_key: Option<String>,
+    /// The public keys (JWKS) of a program or identity provider that signs tokens
+    #[arg(long, env = "RUSTIDOCS_JWKS", value_name = "URL|FILE")]
+    pub jwks: Option<String>,
+    /// Required audience (aud) of its tokens. Default: rustidocs
+    #[arg(long, env = "RUSTIDOCS_JWKS_AUDIENCE", value_name = "AUD", requires = "jwks")]
+    pub jwks_audience: Option<String>,
+    /// Required issuer (iss) of its tokens. Set it if the provider signs for others with the same keys
+    #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
+    pub jwks_issuer: Option<String>,
+    /// The identity provider with which people sign in (OpenID Connect), such as `https://id.example`
+    #[arg(long, env = "RUSTIDOCS_OIDC_ISSUER", value_name = "URL", requires = "oidc_client_id")]
+    pub oidc_issuer: Option<String>,
+    /// The id of this service there. Register ADDRESS/oidc as its redirect URI
+    #[arg(long, env = "RUSTIDOCS_OIDC_CLIENT_ID", value_name = "ID", requires = "oidc_issuer")]
+    pub oidc_client_id: Option<String>,
+    /// Its secret. The variable keeps it out of the list of processes
+    #[arg(
+        long,
+        env = "RUSTIDOCS_OIDC_CLIENT_SECRET",
+        value_name = "SECRET",
+        hide_env_values = true,
+        allow_hyphen_values = true
+    )]
+    pub oidc_client_secret: Option<String>,
+    /// People with a verified address in this domain join without an invitation
+    #[arg(
+        long,
+        env = "RUSTIDOCS_OIDC_DOMAIN",
+        value_name = "DOMAIN",
+        value_delimiter = ',',
+        requires = "oidc_issuer"
+    )]
+    pub oidc_domain: Vec<String>,
+    /// Pages that may use the service besides its own, such as `https://app.example`
+    #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
+    pub allow_origin: Vec<String>,
+    /// Names of this service besides localhost, such as docs.example
+    #[arg(long, env = "RUSTIDOCS_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
+    pub allow_host: Vec<String>,
+}
+
+/// Settings about rights. Without a key, everybody who reaches the service may do everything.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RightsSettings {
+    /// File with the secret that signs tokens. The service makes it if it is missing.
+    pub secret_file: Option<PathBuf>,
+    /// File with the public key of a program that signs tokens.
+    pub public_key: Option<PathBuf>,
+    /// The keys that such a program publishes.
+    pub jwks: Option<JwksSettings>,
+    /// The identity provider of members.
+    pub oidc: Option<OidcSettings>,
+    /// The pages that may use the service.
+    pub allowed_origins: AllowedOrigins,
+}
+
+impl RightsSettings {
+    /// Checks the flags of a service that listens on this address. `data` is the folder of its documents. If
+    /// people need tokens, and no key is named, the secret lies there.
+    ///
+    /// # Errors
+    ///
+    /// [`BadSettings`] if an allowed origin, a host or the address of the JWKS is malformed, or if people
+    /// need tokens and there is neither a key nor a data folder.
+    pub fn new(
+        flags: RightsFlags,
+        listen: SocketAddr,
+        data: Option<&Path>,
+    ) -> Result<RightsSettings, BadSettings> {
+        let bad = |name, value: &str, why: String| BadSettings { name, value: value.to_owned(), why };
+        let (mut secret_file, public_key) =
+            (flags.secret_file.map(PathBuf::from), flags.public_key.map(PathBuf::from));
+        let jwks = match &flags.jwks {
+            Some(text) => Some(JwksSettings {
+                source: text.parse().map_err(|why| bad("--jwks", text, why))?,
+                audience: flags.jwks_audience.unwrap_or_else(|| AUDIENCE.to_owned()),
+                issuer: flags.jwks_issuer,
+            }),
+            None => None,
+        };
+        let oidc = flags.oidc_issuer.zip(flags.oidc_client_id).map(|(issuer, client_id)| OidcSettings {
+            provider: Provider { issuer, client_id, client_secret: flags.oidc_client_secret },
+            domains: flags
+                .oidc_domain
+                .iter()
+                .map(|domain| domain.trim_start_matches('@').to_lowercase())
+                .collect(),
+        });
+        if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {
+            secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
+            if !matches!(issuer.parse(), Ok(JwksSource::Url(_))) {
+                return Err(bad(
+                    "--oidc-issuer",
+                    issuer,
+                    "a provider has https, or is on this machine".into(),
+                ));
+            } else if secret_file.is_none() {
+                return Err(bad(
+                    "--oidc-issuer",
+                    issuer,
+                    "sessions need a secret: add --secret-file FILE".into(),
+                ));
+            }
+        }
+        let has_public_keys = public_key.is_some() || jwks.is_some();
+        let is_loopback = listen.ip().to_canonical().is_loopback();
+        let host = flags.allow_host.first();
+        let needs_tokens = !is_loopback || host.is_some();
+        if needs_tokens && !has_public_keys {
+            secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
+        }
+        let is_open = secret_file.is_none() && !has_public_keys;
+        if is_open && needs_tokens {
+            let (name, value) = match host {
+                Some(host) if is_loopback => ("--allow-host", host.clone()),
+                _ => ("--listen", listen.to_string()),
+            };
+            let why = "other machines reach the service, so people need tokens: add --secret-file FILE (the \
+                       service makes the file)";
+            return Err(bad(name, &value, why.to_owned()));
+        }
+        let origin = |text: &String| {
+            allowed_origins::origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
+        };
+        let origins = flags.allow_origin.iter().map(origin).collect::<Result<_, _>>()?;
+        let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '@', ' ']);
+        if let Some(host) = flags.allow_host.iter().find(|host| !is_host(host)) {
+            return Err(bad(
+                "--allow-host",
+                host,
+                "a name is HOST or HOST:PORT, such as docs.example".into(),
+            ));
+        }
+        let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
+        Ok(RightsSettings { secret_file, public_key, jwks, oidc, allowed_origins })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settings(listen: &str, secret_file: Option<&str>) -> Result<RightsSettings, BadSettings> {
+        let flags = RightsFlags { secret_file: secret_file.map(str::to_owned), ..RightsFlags::default() };
+        RightsSettings::new(flags, listen.parse().unwrap(), None)
+    }
+
+    #[test]
+    fn only_loopback_is_open_to_everybody() {
+        for listen in ["127.0.0.1:80", "127.9.9.9:80", "[::1]:80", "[::ffff:127.0.0.1]:80"] {
+            assert!(settings(listen, None).unwrap().allowed_origins.checks_host, "{listen}");
+        }
+        for listen in ["0.0.0.0:80", "10.0.0.1:80", "[::]:80", "[fe80::1]:80"] {
+            let refused = settings(listen, None).unwrap_err().to_string();
+            assert!(refused.contains(listen) && refused.contains("--secret-file FILE"), "{refused}");
+            assert!(!settings(listen, Some("secret")).unwrap().allowed_origins.checks_host);
+        }
+    }
+
+    #[test]
+    fn the_folder_of_the_documents_holds_the_secret_where_people_need_tokens() {
+        let secret = |listen: &str, host: &[&str], public_key: Option<&str>| {
+            let allow_host = host.iter().map(|host| (*host).to_owned()).collect();
+            let flags = RightsFlags {
+                allow_host,
+                public_key: public_key.map(str::to_owned),
+                ..RightsFlags::default()
+            };
+            RightsSettings::new(flags, listen.parse().unwrap(), Some(Path::new("d"))).unwrap().secret_file
+        };
+        assert_eq!(secret("0.0.0.0:80", &[], None), Some("d/secret".into()));
+        assert_eq!(secret("127.0.0.1:80", &["docs.example"], None), Some("d/secret".into()));
+        assert_eq!(secret("127.0.0.1:80", &[], None), None);
+        assert_eq!(secret("0.0.0.0:80", &[], Some("key")), None);
+    }
+
+    #[test]
+    fn origins_and_names_are_checked() {
+        let mut flags = RightsFlags {
+            allow_origin: vec!["https://a.example/".into(), "http://localhost:5173".into()],
+            allow_host: vec!["docs.example".into()],
+            ..RightsFlags::default()
+        };
+        let new = |flags| RightsSettings::new(flags, ([127, 0, 0, 1], 0).into(), None);
+        let refused = new(flags.clone()).unwrap_err().to_string();
+        assert!(refused.contains("docs.example") && refused.contains("--secret-file FILE"), "{refused}");
+        flags.secret_file = Some("secret".into());
+        let allowed_origins = new(flags.clone()).unwrap().allowed_origins;
+        assert_eq!(allowed_origins.origins, ["https://a.example", "http://localhost:5173"]);
+        assert_eq!(allowed_origins.hosts, ["docs.example"]);
+        for (name, value) in [("--allow-origin", "*"), ("--allow-host", "http://docs.example")] {
+            let mut flags = flags.clone();
+            let list = if name == "--allow-host" { &mut flags.allow_host } else { &mut flags.allow_origin };
+            list.push(value.into());
+            let refused = new(flags).unwrap_err().to_string();
+            assert!(refused.contains(name), "{refused}");
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Requests to a service, as a monitor or a browser would send them.
+
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use bytes::Bytes;
+use hyper::http::request::Builder;
+use hyper::{Request, StatusCode};
+use rustidocs_runtime::client::Encryption;
+use rustidocs_runtime::time::{Duration, timeout};
+use url::Url;
+
+use crate::config::CertificateFiles;
+use crate::runtime::fetch::{Failure, fetch};
+
+/// Time limit for an answer. A check of a sick cluster takes several seconds.
+const ANSWER_MAX: Duration = Duration::from_secs(10);
+
+/// Checks that the service on this machine saves edits.
+pub(super) async fn own_health(
+    mut listen: SocketAddr,
+    tls: Option<&CertificateFiles>,
+) -> Result<(), Failure> {
+    if listen.ip().is_unspecified() {
+        listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+    }
+    let url = Url::parse(&format!("http{}://{listen}/healthz", if tls.is_some() { "s" } else { "" }))?;
+    let trusting = |authorities| Encryption { authorities, any_host: true, ..Encryption::default() };
+    let mut answer = status(&url, Request::builder(), &trusting(None)).await;
+    if let (Err(_), Some(files)) = (&answer, tls) {
+        // An own authority may be in the file of the certificate.
+        answer =
+            status(&url, Request::builder(), &trusting(Some(files.certificate.clone()))).await.or(answer);
+    }
+    match answer.map_err(|why| format!("the service at {listen} does not answer: {why}"))? {
+        StatusCode::OK => Ok(()),
+        status => Err(format!("the service at {listen} cannot save edits now ({status})").into()),
+    }
+}
+
+/// Sends a GET, and returns the status of the answer.
+pub(super) async fn status(url: &Url, head: Builder, encryption: &Encryption) -> Result<StatusCode, Failure> {
+    Ok(timeout(ANSWER_MAX, fetch(url, head, Bytes::new(), encryption)).await??.response.status())
+}

@@ -1,0 +1,162 @@
+//! Writes an archive. Each document is whole, as it was at one moment. People can go on typing.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use rustidocs_catalog::Catalog;
+use rustidocs_document::Kind;
+use rustidocs_document::people::member::AuditEntry;
+use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::fs::{self, File};
+use rustidocs_runtime::time::now_ms;
+use shared::names::{DEFAULT_WORKSPACE, DocumentId};
+use zip::ZipWriter;
+use zip::write::SimpleFileOptions;
+
+use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
+use crate::auth::Claims;
+use crate::auth::gate::now_s;
+use crate::config::SECRET_FILE;
+use crate::replica::calls::call::{Body, Format, Read};
+use crate::replica::calls::versions::read_state;
+use crate::runtime::fetch::Failure;
+use crate::service::Service;
+use crate::store::catalog::CatalogError;
+use crate::store::comments::Comments;
+use crate::store::history::erasing::REVOKED;
+use crate::store::history::{DOCUMENTS, trash};
+
+/// Most characters of a title in the name of a file.
+const NAME_CHARS_MAX: usize = 60;
+
+struct Archive {
+    zip: ZipWriter<File>,
+    names: BTreeSet<String>,
+}
+
+/// The file gets its name only when it is whole, so an older archive stays until then.
+pub(super) async fn save(
+    service: &Service,
+    file: &Path,
+    data: Option<&Path>,
+    faults: &mut Faults,
+) -> Result<(), Failure> {
+    let unfinished = PathBuf::from(format!("{}.part", file.display()));
+    let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
+    let (mut archive, time) = (Archive { zip: ZipWriter::new(created), names: BTreeSet::new() }, now_ms());
+    let mut documents = Vec::new();
+    for (number, id) in ids(service, faults).await?.iter().enumerate() {
+        let read = match document(service, id, number + 1).await {
+            // It was deleted meanwhile.
+            Err(CatalogError::Unknown(_)) => continue,
+            read => read,
+        };
+        if let Some((archived, files)) = faults.note(format_args!("the document {id}"), read) {
+            files.iter().try_for_each(|(name, bytes)| archive.add(name, bytes))?;
+            documents.push(archived);
+        }
+    }
+    // This comes after the documents, because parts of their histories move from the cluster to the store.
+    for (history, folder) in
+        service.history.iter().flat_map(|it| [DOCUMENTS, trash::FOLDER, REVOKED].map(|folder| (it, folder)))
+    {
+        for name in faults.note("the object store", history.store.list(folder).await).unwrap_or_default() {
+            let name = format!("{folder}/{name}");
+            if let Some(bytes) = faults.note(&name, history.store.get(&name).await).flatten() {
+                archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
+            }
+        }
+    }
+    let mut audit = Vec::new();
+    while let Some(page) = faults
+        .note("the audit log", service.auth.audit.entries(before(&audit)).await)
+        .filter(|it| !it.is_empty())
+    {
+        audit.extend(page);
+    }
+    archive.add("audit.json", &serde_json::to_vec_pretty(&audit)?)?;
+    if let Some(secret) = data.and_then(|data| fs::read(data.join(SECRET_FILE)).ok()) {
+        archive.add(SECRET, &secret)?;
+    }
+    let team = faults.note("the list of members", service.auth.members.team().await).unwrap_or_default();
+    let contents = Contents { version: VERSION, time, members: team.fields(), documents };
+    archive.add(CONTENTS, &serde_json::to_vec_pretty(&contents)?)?;
+    archive.zip.finish()?.sync_all()?;
+    fs::rename(&unfinished, file)?;
+    fs::sync_dir(file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?;
+    println!("{} has {} documents and {} members.", file.display(), contents.documents.len(), team.0.len());
+    Ok(())
+}
+
+fn before(audit: &[AuditEntry]) -> Option<LogId> {
+    audit.last()?.id.parse().ok()
+}
+
+/// Finds the documents of all workspaces, also those that were never saved.
+async fn ids(service: &Service, faults: &mut Faults) -> Result<BTreeSet<DocumentId>, Failure> {
+    // A document whose slot moves may escape the scan, so the list counts too.
+    let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
+    let keys = faults.note(
+        "every document that the default workspace does not list",
+        service.client.scan("doc:{*}*").all().await,
+    );
+    let id =
+        |key: &[u8]| std::str::from_utf8(key).ok()?.strip_prefix("doc:{")?.split_once('}')?.0.parse().ok();
+    let scanned: Vec<DocumentId> = keys.iter().flatten().filter_map(|key| id(key)).collect();
+    Ok(scanned.into_iter().chain(listed?).collect())
+}
+
+/// Returns a document, and its files for the archive.
+async fn document(
+    service: &Service,
+    id: &DocumentId,
+    number: usize,
+) -> Result<(Archived, Vec<(String, Vec<u8>)>), CatalogError> {
+    let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
+    let (state, links) =
+        (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_s()).await?);
+    let mut files = vec![(state.clone(), content.update.to_vec())];
+    let threads = Comments::of(&service.client, id).export().await?;
+    let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));
+    files.extend(comments.clone().zip(threads));
+    if let Some(history) = &service.history {
+        match history.timeline(&meta).await {
+            Ok(timeline) => files.extend(
+                timeline.waiting_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
+            ),
+            // The content matters more, and the missing store is told later.
+            Err(CatalogError::StoreAway) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let (format, ending) =
+        if meta.kind == Kind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };
+    let plain =
+        |letter: char| if letter.is_alphanumeric() || " -_,()".contains(letter) { letter } else { '_' };
+    let name: String = meta.title.chars().take(NAME_CHARS_MAX).map(plain).collect();
+    match read_state(
+        service,
+        &Claims::of_everybody(),
+        meta.options(),
+        content,
+        Read::Content(vec![format], None),
+    )
+    .await
+    {
+        Ok(Body::Content(_, bytes, _)) => files.push((format!("documents/{number}/{name}.{ending}"), bytes)),
+        Ok(Body::Json(_)) => {}
+        Err(why) => println!("The document {id} has no readable copy: {why}"),
+    }
+    Ok((Archived { meta, links, state, comments }, files))
+}
+
+impl Archive {
+    fn add(&mut self, name: &str, bytes: &[u8]) -> Result<(), Failure> {
+        if self.names.insert(name.to_owned()) {
+            self.zip.start_file(name, SimpleFileOptions::default().unix_permissions(0o600))?;
+            self.zip.write_all(bytes)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,7 @@
+//! Subcommands for operators.
+//!
+//! - [`admin`]: `invite`, `leave`, `doctor` and `health`.
+//! - [`backup`]: creates and restores archives.
+
+pub mod admin;
+pub mod backup;

@@ -1,0 +1,104 @@
+//! Reads commands from JSON, and names the field that is wrong.
+//!
+//! Serde reads a tagged and flattened type from a buffer. It then neither knows the path of an error, nor
+//! refuses unknown fields. So both are found out here, by trying.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde::de::value::MapDeserializer;
+use serde_json::{Map, Value};
+use shared::limits::PROGRAM_COMMANDS_MAX;
+
+use super::Problem;
+
+/// Fields that choose the operation. Without them every error is another one, so they are tried last.
+const TAGS: [&str; 2] = ["what", "do"];
+
+/// Most fields that are tried. No command has as many.
+const FIELDS_MAX: usize = 16;
+
+/// Splits a request into its commands, each with its JSON pointer.
+pub(super) fn list(request: Value) -> Result<Vec<(String, Value)>, Problem> {
+    let (prefix, list) = match request {
+        Value::Object(mut fields) if fields.len() == 1 => ("/commands", fields.remove("commands")),
+        other => ("", Some(other)),
+    };
+    let Some(Value::Array(list)) = list else {
+        return Err(Problem::invalid(r#"the body must be a list of commands, or {"commands": list}"#));
+    };
+    if list.len() > PROGRAM_COMMANDS_MAX {
+        return Err(Problem::too_large(format!("a request has at most {PROGRAM_COMMANDS_MAX} commands")));
+    }
+    Ok(list.into_iter().enumerate().map(|(at, command)| (format!("{prefix}/{at}"), command)).collect())
+}
+
+/// Reads one command.
+pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, Problem> {
+    let fields = json.as_object().ok_or_else(|| Problem::invalid("this must be an object of JSON"))?;
+    let command = T::deserialize(json).map_err(|error| {
+        let words = error.to_string();
+        let field = words.strip_prefix("missing field `").map(|name| pointer(name.trim_end_matches('`')));
+        Problem { pointer: field.or_else(|| culprit::<T>(fields, &words)), ..Problem::invalid(words) }
+    })?;
+    let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
+    // Fields that are left out when they are written: the old name of `range`, and defaults.
+    let is_known = |name: &str| known.get(name).is_some() || ["sheet", "back"].contains(&name);
+    match fields.keys().find(|name| !is_known(name)) {
+        Some(name) => Err(unknown(name)),
+        None => Ok(command),
+    }
+}
+
+/// Refuses a field that nobody reads. It may be a slip for one that matters, such as `sheet`.
+pub(super) fn unknown(name: &str) -> Problem {
+    Problem::invalid(format!("unknown field `{name}`")).within(&pointer(name))
+}
+
+/// Finds the field without which the error is another one.
+fn culprit<T: DeserializeOwned>(fields: &Map<String, Value>, error: &str) -> Option<String> {
+    let others = fields.keys().map(String::as_str).filter(|name| !TAGS.contains(name));
+    let name = others.take(FIELDS_MAX).chain(TAGS).find(|name| {
+        let rest =
+            fields.iter().filter(|(other, _)| other != name).map(|(name, value)| (name.as_str(), value));
+        let without = T::deserialize(MapDeserializer::<_, serde_json::Error>::new(rest));
+        without.err().is_none_or(|other| other.to_string() != error)
+    })?;
+    // Of many values, the first one that is no value is named.
+    let mut rows =
+        fields.get(name)?.as_array().filter(|_| name == "values").into_iter().flatten().enumerate();
+    let inside = rows.find_map(|(at, row)| match row.as_array() {
+        Some(row) => Some(format!("/{at}/{}", row.iter().position(|one| one.is_array() || one.is_object())?)),
+        None => Some(format!("/{at}")),
+    });
+    Some(pointer(name) + &inside.unwrap_or_default())
+}
+
+fn pointer(name: &str) -> String {
+    format!("/{}", name.replace('~', "~0").replace('/', "~1"))
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_editor::Command;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_field_that_is_wrong_is_named() {
+        for (command, field) in [
+            (json!({"do": "type", "at": "A1"}), "/text"),
+            (json!({"do": "type", "at": 7, "text": "x"}), "/at"),
+            (json!({"do": "type", "at": "A1", "text": 7}), "/text"),
+            (json!({"do": "type", "at": "A1", "text": "x", "shet": "Prices"}), "/shet"),
+            (json!({"do": "typ", "at": "A1", "text": "x"}), "/do"),
+            (json!({"do": "table", "what": "shuffle", "range": "A1"}), "/what"),
+            (json!({"do": "replace", "text": "a", "with": "b", "match_case": "yes"}), "/match_case"),
+            (json!({"do": "append_rows", "values": [[1], [2, {}]]}), "/values/1/1"),
+            (json!({"do": "append_rows", "values": ["tea", 3]}), "/values/0"),
+        ] {
+            assert_eq!(read::<Command>(&command).unwrap_err().pointer.as_deref(), Some(field), "{command}");
+        }
+        assert!(read::<Command>(&json!({"do": "paste", "range": "A1", "text": "x", "html": null})).is_ok());
+    }
+}

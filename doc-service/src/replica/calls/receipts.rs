@@ -1,0 +1,103 @@
+//! Keeps in the cluster what several services must agree on about the writes of programs.
+//!
+//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It has the answer, and
+//! until the edit is saved also its Yjs update. A repeated request publishes the same bytes again, which
+//! changes nothing where they have arrived. Receipts lie in the slot of their document, so they are saved no
+//! later than the edit.
+
+use bytes::Bytes;
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use serde::{Deserialize, Serialize};
+use sha1::{Digest, Sha1};
+use shared::limits::{IDEMPOTENCY_KEPT_SECONDS, IDEMPOTENCY_KEYS_MAX};
+use shared::names::DocumentId;
+use shared::resp::Value;
+
+/// Time for which the claim of a revision lasts, milliseconds. By then every service has heard of the edit.
+const CLAIM_MS: i64 = 10_000;
+
+/// The record of a request.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Receipt {
+    pub(super) digest: String,
+    pub(super) revision: u64,
+    pub(super) answer: serde_json::Value,
+    /// The edit. It is empty when it is known to be saved.
+    #[serde(skip)]
+    pub(super) update: Bytes,
+}
+
+/// The place of one receipt.
+pub(super) struct Receipts<'a> {
+    client: &'a Client,
+    hash: String,
+    order: String,
+    field: Vec<u8>,
+}
+
+impl<'a> Receipts<'a> {
+    /// Each holder of a token has keys of their own.
+    pub(super) fn new(client: &'a Client, id: &DocumentId, holder: Option<&str>, key: &str) -> Receipts<'a> {
+        let [hash, order] = id.receipt_keys();
+        let field = Sha1::new().chain_update(Sha1::digest(holder.unwrap_or_default())).chain_update(key);
+        Receipts { client, hash, order, field: field.finalize().to_vec() }
+    }
+
+    pub(super) async fn get(&self) -> Result<Option<Receipt>, ClientError> {
+        let stored = self.client.call(self.command("HGET").idempotent()).await?;
+        Ok(stored.as_bytes().and_then(|stored| {
+            let (json, update) = stored.split_at(stored.iter().position(|byte| *byte == b'\n')? + 1);
+            Some(Receipt { update: Bytes::copy_from_slice(update), ..serde_json::from_slice(json).ok()? })
+        }))
+    }
+
+    /// Stores the receipt. Returns false if another service was faster.
+    pub(super) async fn begin(&self, receipt: &Receipt) -> Result<bool, ClientError> {
+        let keep = |key: &str| Command::new("EXPIRE").key(key).arg(IDEMPOTENCY_KEPT_SECONDS.to_string());
+        let commands = vec![
+            self.command("HSETNX").arg(encoded(receipt, &receipt.update)),
+            Command::new("RPUSH").key(&self.order).arg(&self.field),
+            keep(&self.hash),
+            keep(&self.order),
+        ];
+        let replies = self.client.transaction(&self.hash, commands).await?;
+        let number = |at: usize| replies.get(at).and_then(Value::as_int).unwrap_or(0);
+        if number(1) > IDEMPOTENCY_KEYS_MAX as i64
+            && let Some(oldest) = self.client.call(Command::new("LPOP").key(&self.order)).await?.as_bytes()
+        {
+            self.client.call(Command::new("HDEL").key(&self.hash).arg(oldest).idempotent()).await?;
+        }
+        Ok(number(0) == 1)
+    }
+
+    /// Drops the update of a receipt, because it is saved. If that fails, a repeated request publishes it.
+    pub(super) async fn saved(&self, receipt: &Receipt) {
+        let _ = self.client.call(self.command("HSET").arg(encoded(receipt, &[])).idempotent()).await;
+    }
+
+    /// Drops the receipt of an edit that was refused. If that fails, a repeated request is refused again.
+    pub(super) async fn refused(&self) {
+        let _ = self.client.call(self.command("HDEL").idempotent()).await;
+    }
+
+    fn command(&self, name: &'static str) -> Command {
+        Command::new(name).key(&self.hash).arg(&self.field)
+    }
+}
+
+fn encoded(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
+    [&serde_json::to_vec(receipt).unwrap_or_default()[..], b"\n", update].concat()
+}
+
+/// Claims a revision for a conditional write. Returns false if another service has claimed it, and this one
+/// has not heard of that write yet.
+pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
+    let claim =
+        Command::new("SET").key(id.revision_key(revision)).arg("claimed").arg("NX").arg("PX").int(CLAIM_MS);
+    Ok(!client.call(claim).await?.is_null())
+}
+
+/// Gives back the claim of a write that has changed nothing. If that fails, the claim ends by itself.
+pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
+    let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
+}

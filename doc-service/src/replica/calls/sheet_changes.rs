@@ -1,0 +1,141 @@
+//! The differences between two versions of a workbook, as tables. Cells are compared by the ids of their rows
+//! and columns, so a new row or a sort changes no other cell.
+
+use std::collections::BTreeMap;
+
+use rustidocs_calc::Values;
+use rustidocs_document::READ_ONLY_CLIENT;
+use rustidocs_document::history::shapes::{Change, Changes, RowChanges, Run, SheetChanges};
+use rustidocs_document::history::{Origin, Trace};
+use rustidocs_sheet::grid::address::column_name;
+use rustidocs_sheet::{Axis, Cell, CellKey, Sheet, Workbook, cell_origin};
+use shared::limits::{CHANGES_CELLS_MAX, CHANGES_COLUMNS_MAX};
+
+use super::Problem;
+use super::workbook::WorkbookReplica;
+
+/// One sheet in both versions. It may be missing in one of them.
+struct Pair<'w> {
+    old: Option<(&'w Workbook, &'w Sheet)>,
+    new: Option<(&'w Workbook, &'w Sheet)>,
+}
+
+/// A row or a column: its position in the later version, and true if it is there. A deleted one stands before
+/// the line that followed it, and has its own earlier position too.
+type Place = (usize, bool, usize);
+
+/// Compares two states. Without an earlier one, every cell that has an author counts as added.
+pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8]) -> Result<Changes, Problem> {
+    let old = before.map(Workbook::of_state).transpose().map_err(Problem::damaged)?;
+    let mut replica = WorkbookReplica::load(READ_ONLY_CLIENT, after).map_err(Problem::damaged)?;
+    let (values, new) = (replica.computed()?, replica.document.workbook());
+    let deleted = old.iter().flat_map(Workbook::sheets).filter(|sheet| new.sheet(sheet.id()).is_none());
+    let sheets = new.sheets().iter().chain(deleted).map(|sheet| {
+        let pair = Pair {
+            old: old.as_ref().and_then(|old| Some((old, old.sheet(sheet.id())?))),
+            new: new.sheet(sheet.id()).map(|sheet| (new, sheet)),
+        };
+        pair.table(sheet, trace, &values, old.is_none())
+    });
+    Ok(Changes { sheets: sheets.collect(), ..Changes::default() })
+}
+
+impl Pair<'_> {
+    fn table(&self, named: &Sheet, trace: &Trace<'_, '_>, values: &Values, is_blame: bool) -> SheetChanges {
+        // The rows and the columns with content, by their ids, and true if they have a change.
+        let (mut rows, mut cols) = (BTreeMap::<String, bool>::new(), BTreeMap::<String, bool>::new());
+        for ((_, sheet), other) in [(self.old, self.new), (self.new, self.old)]
+            .into_iter()
+            .filter_map(|(it, other)| Some((it?, other)))
+        {
+            for (key, cell) in sheet.cells().filter(|(key, _)| sheet.position(*key).is_some()) {
+                let (row, col) = (sheet.rows().id(key.row), sheet.cols().id(key.col));
+                let differs = !is_blame && find(other, &row, &col).is_none_or(|(_, other)| other != cell);
+                *rows.entry(row.into_owned()).or_default() |= differs;
+                *cols.entry(col.into_owned()).or_default() |= differs;
+            }
+        }
+        let count = rows.len() + cols.len();
+        let cols = self.choose(Axis::Col, cols, CHANGES_COLUMNS_MAX);
+        let rows = self.choose(Axis::Row, rows, CHANGES_CELLS_MAX / cols.len().max(1));
+        let name = |(at, is_there, _): Place, name: fn(usize) -> String| {
+            if is_there { name(at) } else { String::new() }
+        };
+        let cell = |row: &str, col: &str| {
+            let origin = || cell_origin(trace, named.id(), (row, col));
+            self.runs(row, col, values, origin, is_blame)
+        };
+        let row = |(place, row): &(Place, String)| RowChanges {
+            name: name(*place, |at| (at + 1).to_string()),
+            cells: cols.iter().map(|(_, col)| cell(row, col)).collect(),
+        };
+        SheetChanges {
+            name: named.name().to_owned(),
+            columns: cols.iter().map(|(place, _)| name(*place, column_name)).collect(),
+            rows: rows.iter().map(row).collect(),
+            omitted: count - rows.len() - cols.len(),
+        }
+    }
+
+    /// Returns at most `count` lines, in order. Those with changes are chosen first.
+    fn choose(&self, axis: Axis, lines: BTreeMap<String, bool>, count: usize) -> Vec<(Place, String)> {
+        let position = |of: Option<(&Workbook, &Sheet)>, id: &str| {
+            let dimension = of?.1.dimension(axis);
+            dimension.position(dimension.line(id)?)
+        };
+        let mut by_old: Vec<_> =
+            lines.into_iter().map(|(id, differs)| (position(self.old, &id), id, differs)).collect();
+        by_old.sort_unstable();
+        let (mut next, mut placed) = (usize::MAX, Vec::new());
+        for (old, id, differs) in by_old.into_iter().rev() {
+            let new = position(self.new, &id);
+            next = new.unwrap_or(next);
+            placed.push((!differs, (next, new.is_some(), old.unwrap_or(0)), id));
+        }
+        placed.sort_unstable();
+        let mut chosen: Vec<_> = placed.into_iter().take(count).map(|(_, place, id)| (place, id)).collect();
+        chosen.sort_unstable();
+        chosen
+    }
+
+    fn runs(
+        &self,
+        row: &str,
+        col: &str,
+        values: &Values,
+        origin: impl Fn() -> Origin,
+        is_blame: bool,
+    ) -> Vec<Run> {
+        let (old, new) = (find(self.old, row, col), find(self.new, row, col));
+        let shown = || Some(values.shown(self.new?.1, new?.0));
+        if old.map(|(_, cell)| cell) == new.map(|(_, cell)| cell) {
+            return shown()
+                .map(|text| Run { text, change: Change::Kept, author: None })
+                .into_iter()
+                .collect();
+        }
+        let author = if let Origin::By(author) = origin() { Some(author) } else { None };
+        if is_blame {
+            let change = if author.is_some() { Change::Added } else { Change::Kept };
+            return shown().map(|text| Run { text, change, author }).into_iter().collect();
+        }
+        // A changed formula is shown as it is typed, because its value may be the same.
+        let run = |of: Option<(&Workbook, &Sheet)>, found: Option<(CellKey, &Cell)>, change| {
+            let ((workbook, sheet), (key, cell)) = (of?, found?);
+            let text = if matches!(cell, Cell::Formula(_)) {
+                workbook.typed(sheet, key)
+            } else {
+                values.shown(sheet, key)
+            };
+            Some(Run { text, change, author: author.or(Some(0)) })
+        };
+        run(self.old, old, Change::Removed).into_iter().chain(run(self.new, new, Change::Added)).collect()
+    }
+}
+
+/// Returns a cell that is shown and has content.
+fn find<'w>(of: Option<(&Workbook, &'w Sheet)>, row: &str, col: &str) -> Option<(CellKey, &'w Cell)> {
+    let (_, sheet) = of?;
+    let key = CellKey { row: sheet.rows().line(row)?, col: sheet.cols().line(col)? };
+    sheet.position(key).and(Some((key, sheet.cell(key)?)))
+}

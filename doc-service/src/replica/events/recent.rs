@@ -1,0 +1,67 @@
+//! The last events of a document, for followers that resume.
+//!
+//! The id of an event is a random number of the feed, and a count. So an id of another service, or of an
+//! earlier feed, is never taken for one of these.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use rustidocs_runtime::rng;
+use shared::limits::FEED_KEPT_BYTES_MAX;
+
+/// The last events, in order.
+pub(super) struct Recent {
+    prefix: String,
+    /// Number of all events so far.
+    count: usize,
+    events: VecDeque<Bytes>,
+    bytes: usize,
+}
+
+impl Recent {
+    pub(super) fn new() -> Recent {
+        Recent { prefix: format!("{:016x}-", rng::random_u64()), count: 0, events: VecDeque::new(), bytes: 0 }
+    }
+
+    /// Returns the id of the last event, which stands for the current content.
+    pub(super) fn last_id(&self) -> String {
+        format!("{}{}", self.prefix, self.count)
+    }
+
+    pub(super) fn next_id(&self) -> String {
+        format!("{}{}", self.prefix, self.count + 1)
+    }
+
+    pub(super) fn push(&mut self, event: Bytes) {
+        (self.count, self.bytes) = (self.count + 1, self.bytes + event.len());
+        self.events.push_back(event);
+        while self.bytes > FEED_KEPT_BYTES_MAX {
+            self.bytes -= self.events.pop_front().map_or(self.bytes, |oldest| oldest.len());
+        }
+    }
+
+    /// Returns the events after the one with this id, if all of them are kept.
+    pub(super) fn after(&self, id: &str) -> Option<Vec<Bytes>> {
+        let missed = self.count.checked_sub(id.strip_prefix(&self.prefix)?.parse().ok()?)?;
+        Some(self.events.range(self.events.len().checked_sub(missed)?..).cloned().collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_follower_resumes_only_where_nothing_is_missing() {
+        let mut recent = Recent::new();
+        let start = recent.last_id();
+        recent.push(vec![0; FEED_KEPT_BYTES_MAX].into());
+        let first = recent.last_id();
+        recent.push("second".into());
+        assert_eq!(recent.after(&first), Some(vec!["second".into()]));
+        assert_eq!(recent.after(&recent.last_id()), Some(vec![]));
+        for id in [start, recent.next_id(), Recent::new().next_id(), "1".to_owned()] {
+            assert_eq!(recent.after(&id), None, "{id}");
+        }
+    }
+}

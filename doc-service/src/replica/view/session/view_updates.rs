@@ -1,0 +1,133 @@
+//! Makes the next message for a browser.
+
+use rustidocs_sheet::{Position, Sheet, SheetProperties};
+
+use super::super::search::Search;
+use super::super::summary::Later;
+use super::super::view_update::{
+    CellNote, Content, NumberChoice, Progress, ShownCell, ShownName, ShownPerson, ShownRule, Sizes, Tab,
+    View, ViewUpdate,
+};
+use super::{SheetClientId, SheetSession};
+use crate::replica::presence::Present;
+
+impl SheetSession {
+    /// The next message for a browser. `None` if nothing has changed.
+    pub(super) fn view_update(&mut self, id: SheetClientId) -> Option<ViewUpdate> {
+        let client = self.clients.get_mut(&id)?;
+        let mut view_update = ViewUpdate::default();
+        let (undo, redo) = self.document.undo_state(client.user.id);
+        let progress = Progress {
+            done: client.done,
+            saved: client.saved(),
+            write: client.user.may_write(),
+            undo,
+            redo,
+            online: self.online,
+        };
+        if client.told != Some(progress) {
+            client.told = Some(progress);
+            view_update.progress = Some(progress);
+        }
+        self.document.set_input_context(client.user.context);
+        self.document.set_own_filters(&client.user.own_filters);
+        let workbook = self.document.workbook();
+        view_update.found = Search::answer(client, workbook, &self.values);
+        if !workbook.is_shown(&client.sheet) {
+            // Somebody deleted or hid the shown sheet.
+            client.sheet = workbook.first_shown()?.id().clone();
+            client.stale.all();
+        }
+        let sheet = workbook.sheet(&client.sheet)?;
+        let stale = std::mem::take(&mut client.stale);
+        let values = &self.values;
+        client.view.frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
+        let chars_max = client.view.chars_max();
+        let cell = |at| ShownCell::of(workbook, sheet, values, at, chars_max);
+        if stale.tabs {
+            let tab = |sheet: &Sheet| Tab {
+                id: sheet.id().to_string(),
+                name: sheet.name().to_owned(),
+                properties: Some(SheetProperties {
+                    hidden: !workbook.is_shown(sheet.id()),
+                    ..sheet.properties().clone()
+                })
+                .filter(|it| *it != SheetProperties::default()),
+            };
+            view_update.sheets = Some(workbook.sheets().iter().map(tab).collect());
+            view_update.names = Some(ShownName::all(workbook));
+        }
+        view_update.sizes = stale.sizes.then(|| Sizes::of(sheet));
+        view_update.tables = stale.tables;
+        if stale.sizes || stale.used {
+            view_update.tables.describe(sheet, values);
+        }
+        if stale.used {
+            let used = self.used.entry(sheet.id().clone()).or_insert_with(|| values.used(sheet));
+            view_update.used = Some([used.row, used.col]);
+        }
+        if stale.view {
+            let merges = client.view.find_merges(sheet);
+            view_update.view = Some(View::of(workbook, sheet, values, &client.view, &merges));
+        } else {
+            let empty = |at: Position| ShownCell { at: pair(at), ..ShownCell::default() };
+            view_update.cells =
+                stale.cells.into_iter().map(|at| cell(at).unwrap_or_else(|| empty(at))).collect();
+        }
+        if stale.content {
+            view_update.content = Content::of(workbook, values, &client.user);
+            view_update.tools =
+                view_update.content.as_ref().and_then(|Content { sheet, at: [row, col], .. }| {
+                    Some(values.tools(workbook.sheet(sheet)?, Position { row: *row, col: *col }))
+                });
+        }
+        view_update.rules = stale.rules.then(|| ShownRule::all(workbook, sheet));
+        if stale.formats {
+            view_update.formats = NumberChoice::all(&client.user.context.locale);
+        }
+        view_update.cell_notes = (stale.view || stale.cell_notes)
+            .then(|| CellNote::within(sheet, &client.view))
+            .filter(|notes| stale.cell_notes || !notes.is_empty());
+        if stale.summary
+            && let Some(selected) = &client.user.selected
+        {
+            let used =
+                |sheet: &Sheet| *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used(sheet));
+            match self.summaries.of(workbook, values, selected, used) {
+                Ok(summary) => view_update.summary = summary,
+                Err(Later) => client.stale.summary = true,
+            }
+        }
+        if stale.charts {
+            (view_update.charts, client.stale.charts) =
+                client.pictures.update(workbook, sheet, values, &mut self.drawn);
+        }
+        if stale.people {
+            let shown = |present: &Present| ShownPerson {
+                name: present.person.name.clone(),
+                color: present.person.color.clone(),
+                range: present
+                    .cursor
+                    .as_ref()
+                    .and_then(|cursor| sheet.selected(cursor))
+                    .map(|selection| [pair(selection.active), pair(selection.extent)]),
+            };
+            view_update.people = Some(self.people.others(client.awareness_id).map(shown).collect());
+            view_update.color = self.people.color(client.awareness_id).map(str::to_owned);
+        }
+        view_update.select = stale.select;
+        view_update.replaced = stale.replaced;
+        view_update.notes = stale.notes.into();
+        view_update.copied = stale.copied;
+        view_update.draft = stale.draft;
+        let layout = Some(self.layouts.current(workbook));
+        view_update.layout_id =
+            layout.filter(|_| std::mem::replace(&mut client.told_layout, layout) != layout);
+        view_update.synced = stale.synced;
+        (view_update != ViewUpdate::default()).then_some(view_update)
+    }
+}
+
+pub(super) fn pair(at: Position) -> [usize; 2] {
+    [at.row, at.col]
+}

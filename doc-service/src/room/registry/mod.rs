@@ -1,0 +1,211 @@
+//! The documents that are open in this service. Finds the room of a document, or opens it.
+//!
+//! # Layout
+//!
+//! - `snapshot_checks`: finds changes of the readable snapshots by other programs.
+
+mod snapshot_checks;
+
+use std::sync::Arc;
+
+use dashmap::DashMap;
+use dashmap::mapref::entry::Entry;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, timeout};
+use shared::limits::{ROOM_INBOX_MESSAGES_MAX, ROOMS_MAX};
+use shared::names::DocumentId;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::auth::quota::QuotaPermit;
+use crate::room::save::load::EncodedDocument;
+use crate::room::{self, Context, ParticipantId, Question, Request, RoomMessage};
+use crate::runtime::outbox::{CloseReason, Outbox};
+
+/// Time limit for opening a document while a client waits.
+const OPEN_DEADLINE: Duration = Duration::from_secs(20);
+
+/// Time that the rooms have for their last save when the service stops.
+const STOP_DEADLINE: Duration = Duration::from_secs(10);
+
+/// Attempts to reach a room. A room may close after it was found and before it gets the message; then the
+/// document is opened again.
+const TRIES: usize = 5;
+
+/// The open documents.
+#[derive(Debug)]
+pub struct Directory {
+    rooms: DashMap<DocumentId, mpsc::Sender<RoomMessage>>,
+    context: Arc<Context>,
+}
+
+/// A client's membership in a room.
+#[derive(Debug)]
+pub struct Membership {
+    id: ParticipantId,
+    room: mpsc::Sender<RoomMessage>,
+}
+
+impl Membership {
+    /// Sends a request to the room, and waits while the room is busy. Returns false if the room is gone.
+    pub async fn request(&self, request: Request) -> bool {
+        self.room.send(RoomMessage::Request(self.id, request)).await.is_ok()
+    }
+
+    /// Asks the room, and waits until it has answered. Returns the time that the answer took, or `None` if
+    /// the room is gone.
+    pub async fn ask(&self, question: Question) -> Option<Duration> {
+        let (reply, took) = oneshot::channel();
+        self.room.send(RoomMessage::Ask(self.id, question, reply)).await.ok()?;
+        took.await.ok()
+    }
+
+    /// Sends one piece of a long message, and waits until the room is ready for the next. Returns false if
+    /// the room is gone.
+    pub async fn request_and_wait(&self, request: Request) -> bool {
+        let (reply, reached) = oneshot::channel();
+        self.request(request).await
+            && self.room.send(RoomMessage::Reached(reply)).await.is_ok()
+            && reached.await.is_ok()
+    }
+
+    /// Leaves the room. The permit is given back when others use the document, or when it is closed.
+    pub async fn leave(&self, permit: Option<QuotaPermit>) {
+        // A room that is gone has no members.
+        let _ = self.room.send(RoomMessage::Leave(self.id, permit)).await;
+    }
+}
+
+impl Directory {
+    /// Makes a directory without open documents.
+    pub fn new(context: Context) -> Directory {
+        Directory { rooms: DashMap::new(), context: Arc::new(context) }
+    }
+
+    /// Adds a client to the room of a document. Opens the document if necessary.
+    ///
+    /// # Errors
+    ///
+    /// [`CloseReason::Full`] if the room has too many clients, and the errors of [`Self::hold`].
+    pub async fn join(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        outbox: Outbox,
+        wants_saved: bool,
+    ) -> Result<Membership, CloseReason> {
+        let join = |reply| RoomMessage::Join { outbox: outbox.clone(), wants_saved, reply };
+        let (joined, room) = self.ask(id, join).await?;
+        joined.map(|id| Membership { id, room })
+    }
+
+    /// Opens a document if necessary, and keeps it open. Returns the number of its WebSocket clients.
+    ///
+    /// # Errors
+    ///
+    /// [`CloseReason`] if the service can open no further room, or the document does not open in time
+    /// ([`CloseReason::ClusterAway`]).
+    pub async fn hold(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
+        Ok(self.ask(id, RoomMessage::Hold).await?.0)
+    }
+
+    /// Returns true if a document is open here.
+    pub fn is_open(&self, id: &DocumentId) -> bool {
+        self.rooms.contains_key(id)
+    }
+
+    /// Returns the current document, if it is open here.
+    pub async fn read(&self, id: &DocumentId) -> Option<EncodedDocument> {
+        self.ask_open(id, RoomMessage::Read).await
+    }
+
+    /// Returns the number of WebSocket clients that a document has here, if it is open. Keeps it open.
+    pub async fn clients(&self, id: &DocumentId) -> Option<usize> {
+        self.ask_open(id, RoomMessage::Hold).await
+    }
+
+    /// Closes the room of a deleted document without saving, if there is one.
+    pub async fn deleted(&self, id: &DocumentId) {
+        let room = self.rooms.get(id).map(|room| room.clone());
+        if let Some(room) = room {
+            let _ = room.send(RoomMessage::Deleted).await;
+        }
+    }
+
+    /// Closes the room of a document, if there is one. Its clients come back to a new one.
+    pub async fn reload(&self, id: &DocumentId) {
+        let room = self.rooms.get(id).map(|room| room.clone());
+        if let Some(room) = room
+            && room.send(RoomMessage::Reload).await.is_ok()
+        {
+            let _ = timeout(OPEN_DEADLINE, room.closed()).await;
+        }
+    }
+
+    /// Saves and closes every room.
+    pub async fn stop(&self) {
+        let rooms: Vec<_> = self.rooms.iter().map(|room| room.clone()).collect();
+        let stops = rooms.into_iter().map(|room| async move {
+            let (reply, stopped) = oneshot::channel();
+            if room.send(RoomMessage::Stop(reply)).await.is_ok() {
+                let _ = stopped.await;
+            }
+        });
+        if timeout(STOP_DEADLINE, futures_util::future::join_all(stops)).await.is_err() {
+            tracing::warn!("some snapshots were not written in time");
+        }
+    }
+
+    /// Removes a room that is closing. The next request opens the document again.
+    fn forget(&self, id: &DocumentId, room: &mpsc::Sender<RoomMessage>) {
+        self.rooms.remove_if(id, |_, known| known.same_channel(room));
+    }
+
+    async fn ask<T>(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        question: impl Fn(oneshot::Sender<T>) -> RoomMessage,
+    ) -> Result<(T, mpsc::Sender<RoomMessage>), CloseReason> {
+        for _ in 0..TRIES {
+            let room = self.room(id)?;
+            let (reply, answer) = oneshot::channel();
+            let asked = async {
+                room.send(question(reply)).await.ok()?;
+                answer.await.ok()
+            };
+            match timeout(OPEN_DEADLINE, asked).await {
+                Ok(Some(answer)) => return Ok((answer, room)),
+                Ok(None) => self.forget(id, &room),
+                Err(_) => break,
+            }
+        }
+        Err(CloseReason::ClusterAway("the document cannot be opened".into()))
+    }
+
+    async fn ask_open<T>(
+        &self,
+        id: &DocumentId,
+        question: impl Fn(oneshot::Sender<T>) -> RoomMessage,
+    ) -> Option<T> {
+        let room = self.rooms.get(id).map(|room| room.clone())?;
+        let (reply, answer) = oneshot::channel();
+        room.send(question(reply)).await.ok()?;
+        timeout(OPEN_DEADLINE, answer).await.ok()?.ok()
+    }
+
+    fn room(self: &Arc<Self>, id: &DocumentId) -> Result<mpsc::Sender<RoomMessage>, CloseReason> {
+        let is_full = self.rooms.len() >= ROOMS_MAX;
+        match self.rooms.entry(id.clone()) {
+            Entry::Occupied(room) => Ok(room.get().clone()),
+            Entry::Vacant(_) if is_full => Err(CloseReason::Full("open documents")),
+            Entry::Vacant(vacant) => {
+                let (room, inbox) = mpsc::channel(ROOM_INBOX_MESSAGES_MAX);
+                vacant.insert(room.clone());
+                let forget = {
+                    let (directory, id, room) = (self.clone(), id.clone(), room.clone());
+                    move || directory.forget(&id, &room)
+                };
+                task::spawn(room::live(self.context.clone(), id.clone(), inbox, forget));
+                Ok(room)
+            }
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Creates a document that has content from the start: an imported file, or one from the trash. Its keys are
+//! written as a save would write them, so the service need not open it.
+
+use bytes::Bytes;
+use rustidocs_document::Kind;
+use rustidocs_runtime::client::Command;
+use rustidocs_runtime::client::document::{DocumentClient, LogId, State};
+use rustidocs_runtime::time::{Duration, timeout};
+
+use super::load::Size;
+use super::snapshot;
+use crate::store::catalog::{Catalog, CatalogError, Meta};
+use crate::store::export::{self, ExportError, Format};
+
+/// Longest wait until published edits are saved.
+const SAVED_DEADLINE: Duration = Duration::from_secs(20);
+
+/// The content of a new document.
+#[derive(Debug)]
+pub struct Whole {
+    state: Bytes,
+    /// `None` if its formulas were not computed in time.
+    readable: Option<String>,
+}
+
+impl Whole {
+    /// Makes the readable snapshot of a state. This takes time in proportion to the document.
+    ///
+    /// # Errors
+    ///
+    /// The state is damaged, or weighs more than `weight_max`.
+    pub fn of(kind: Kind, state: Bytes, weight_max: usize) -> Result<Whole, CatalogError> {
+        let Size { weight, .. } = Size::of_entry(&state);
+        if weight > weight_max {
+            return Err(CatalogError::TooBig(weight));
+        }
+        match export::read(kind, &state, if kind == Kind::Sheet { Format::Csv } else { Format::Text }) {
+            Err(ExportError::NotComputed) => Ok(Whole { state, readable: None }),
+            readable => Ok(Whole { state, readable: Some(readable?) }),
+        }
+    }
+
+    /// Creates the document in one transaction, and returns when it is saved. Its log goes on after
+    /// `position`.
+    ///
+    /// # Errors
+    ///
+    /// The id is in use, or the cluster fails. There is no new document then.
+    pub async fn create(self, catalog: &Catalog, meta: &Meta, position: LogId) -> Result<(), CatalogError> {
+        let (id, client) = (&meta.id, catalog.client());
+        let mut commands =
+            vec![Command::new("SET").key(id.state_key()).arg(State::encode(position, &self.state))];
+        commands.extend(
+            self.readable.iter().flat_map(|text| snapshot::write(id, meta.kind, text, position, true)),
+        );
+        let log = DocumentClient::new(client, id);
+        // Readers skip entries up to the position, and the clock of this node may be behind it.
+        commands.extend((position > LogId::START).then(|| log.log_command_at(position, &[0, 0])));
+        catalog.insert(meta, commands).await?;
+        let saved = async {
+            // A later edit is saved only with all that its primary has. But that may be a new primary.
+            publish(&log, vec![vec![0, 0]], Bytes::new()).await?;
+            let found = client.call(Command::new("EXISTS").key(id.state_key())).await?;
+            if found.as_int() == Some(1) { Ok(()) } else { Err(CatalogError::Busy) }
+        };
+        if let Err(error) = saved.await {
+            catalog.delete(meta).await?;
+            return Err(error);
+        }
+        Ok(())
+    }
+}
+
+/// Publishes edits of an author, without a room. Returns the position of the last one when they are saved.
+///
+/// # Errors
+///
+/// The cluster fails, or does not save them in time.
+pub async fn publish(
+    document: &DocumentClient,
+    updates: Vec<Vec<u8>>,
+    author: Bytes,
+) -> Result<LogId, CatalogError> {
+    let publish = async {
+        let mut position = LogId::START;
+        for update in updates {
+            position = document.publish_as(update.into(), author.clone()).await?;
+        }
+        document.saved().await;
+        Ok(position)
+    };
+    timeout(SAVED_DEADLINE, publish).await.unwrap_or(Err(CatalogError::Busy))
+}

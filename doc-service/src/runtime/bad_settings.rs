@@ -1,0 +1,10 @@
+//! The error for an invalid flag or environment variable.
+
+/// A value that is not valid.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{name} {value}: {why}")]
+pub struct BadSettings {
+    pub(crate) name: &'static str,
+    pub(crate) value: String,
+    pub(crate) why: String,
+}

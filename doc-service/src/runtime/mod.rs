@@ -1,0 +1,16 @@
+//! Infrastructure that all other modules use.
+//!
+//! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
+//! - [`metrics`], [`log`], [`health`]: monitoring. [`survey`]: the state of the cluster's machines.
+//! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
+//! - [`bad_settings`]: the error for an invalid flag.
+
+pub mod announce;
+pub mod bad_settings;
+pub mod fetch;
+pub mod health;
+pub mod log;
+pub mod metrics;
+pub mod outbox;
+pub mod survey;
+pub mod ticker;

@@ -1,0 +1,298 @@
+//! The threads of documents, in the cluster (`docs/decisions/comments.md`).
+//!
+//! The hash `doc:{ID}:comments` has a field for each thread, its `:revision`, and the people for whom threads
+//! are `:waiting`. The sorted set `doc:{ID}:comments:done` has the last commands, so that none is carried out
+//! twice. The sorted set `docs:commented:WHO` has the documents in which a thread has waited for a person.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::try_join_all;
+use rustidocs_catalog::comment_keys;
+use rustidocs_document::catalog::Meta;
+use rustidocs_editor::comments::Thread;
+use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::rng;
+use rustidocs_runtime::time::{Duration, now_ms};
+use serde_json::json;
+use sha1::{Digest, Sha1};
+use shared::names::DocumentId;
+use shared::resp::Value;
+
+use crate::store::catalog::CatalogError;
+use crate::store::history::{self, History};
+
+/// Most bytes of all threads of a document, as JSON.
+const THREADS_BYTES_MAX: usize = 2 << 20;
+
+/// Most commands of a document whose repetition is recognised.
+const DONE_MAX: i64 = 10_000;
+
+/// Most documents that are listed as waiting for one person.
+const COMMENTED_MAX: i64 = 1_000;
+
+/// Attempts of a change. One fails if another change comes between.
+const TRIES: usize = 16;
+
+/// Longest wait until a change is saved.
+const SAVED_DEADLINE: Duration = Duration::from_secs(8);
+
+/// Fields beside the threads. No id has a colon.
+const REVISION: &str = ":revision";
+const WAITING: &str = ":waiting";
+
+/// Threads by their ids.
+pub type Threads = BTreeMap<String, Thread>;
+
+/// The comments of one document.
+#[derive(Debug)]
+pub struct Comments<'a> {
+    client: &'a Client,
+    id: &'a DocumentId,
+    hash: String,
+    done: String,
+}
+
+impl<'a> Comments<'a> {
+    /// Names the comments of a document. It asks nothing yet.
+    pub fn of(client: &'a Client, id: &'a DocumentId) -> Comments<'a> {
+        let [hash, done] = comment_keys(id);
+        Comments { client, id, hash, done }
+    }
+
+    /// Returns a text that changes with each change of a thread.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn revision(&self) -> Result<String, ClientError> {
+        let revision = self.client.call(self.command("HGET").arg(REVISION)).await?;
+        Ok(revision.as_str().unwrap_or("0").to_owned())
+    }
+
+    /// Reads all threads.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails, or a thread is damaged.
+    pub async fn threads(&self) -> Result<Threads, CatalogError> {
+        read(self.client.call(self.command("HGETALL")).await?)
+    }
+
+    /// Returns true if the command with this digest was carried out.
+    ///
+    /// # Errors
+    ///
+    /// The cluster fails.
+    pub async fn is_done(&self, digest: &str) -> Result<bool, ClientError> {
+        Ok(!self.client.call(self.score(digest)).await?.is_null())
+    }
+
+    /// Changes threads, as one step among all services, and waits until that is saved. `change` may be called
+    /// several times, and is not called if the command with this digest was carried out. Returns all threads.
+    ///
+    /// # Errors
+    ///
+    /// The error of `change`; the document is deleted or has too many comments; the cluster fails.
+    pub async fn change<E: From<CatalogError>>(
+        &self,
+        meta: &Meta,
+        digest: &str,
+        change: impl Fn(&mut Threads) -> Result<(), E>,
+    ) -> Result<Threads, E> {
+        let (meta_key, owner) = (self.id.meta_key(), meta.sharing.as_ref().map(|it| it.owner.as_str()));
+        let keys = [&self.hash, &meta_key];
+        for _ in 0..TRIES {
+            let created = Command::new("HGET").key(&meta_key).arg("created");
+            let (reads, mut decided) = (vec![created, self.score(digest), self.command("HGETALL")], None);
+            let decide = |replies: &[Value]| -> Result<(Threads, Vec<Command>), E> {
+                let [created, done, hash] = replies else {
+                    return Err(unsaved("replies are missing").into());
+                };
+                if created.as_str().is_none_or(|created| created != meta.created.to_string()) {
+                    return Err(CatalogError::Unknown(self.id.clone()).into());
+                }
+                let old = read(hash.clone())?;
+                if !done.is_null() {
+                    return Ok((old, Vec::new()));
+                }
+                let mut new = old.clone();
+                change(&mut new)?;
+                let commands = self.commands(&old, &new, owner, digest)?;
+                Ok((new, commands))
+            };
+            let watched = self.client.watched(&keys, reads, |replies| {
+                let (_, commands) = decided.insert(decide(replies)).as_mut().ok()?;
+                Some(std::mem::take(commands)).filter(|commands| !commands.is_empty())
+            });
+            match watched.await.map_err(CatalogError::from)? {
+                Watched::Changed => continue,
+                Watched::Done(replies) => {
+                    if let Some(error) = replies.iter().find_map(Value::as_error) {
+                        return Err(CatalogError::from(ClientError::from(error.clone())).into());
+                    }
+                }
+                Watched::NotWanted => {}
+            }
+            let (threads, _) = decided.ok_or_else(|| unsaved("there is no answer"))??;
+            self.tell(waiting(&threads, owner)).await.map_err(CatalogError::from)?;
+            self.client.prove_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
+            // The proof may come from a new primary, which never got the change.
+            if self.is_done(digest).await.map_err(CatalogError::from)? {
+                return Ok(threads);
+            }
+        }
+        Err(unsaved("others change the comments all the time").into())
+    }
+
+    /// Returns all threads as JSON, for a backup or the trash. `None` if there are none.
+    ///
+    /// # Errors
+    ///
+    /// As [`Comments::threads`].
+    pub async fn export(&self) -> Result<Option<Vec<u8>>, CatalogError> {
+        let threads = self.threads().await?;
+        Ok((!threads.is_empty()).then(|| json!(threads).to_string().into_bytes()))
+    }
+
+    /// Adds the exported threads that the document lacks.
+    ///
+    /// # Errors
+    ///
+    /// The JSON is damaged, or as [`Comments::change`].
+    pub async fn import(&self, meta: &Meta, json: &[u8]) -> Result<(), CatalogError> {
+        let exported: Threads = serde_json::from_slice(json).map_err(damaged)?;
+        let add = |threads: &mut Threads| {
+            *threads = exported.clone().into_iter().chain(std::mem::take(threads)).collect();
+            Ok(())
+        };
+        self.change(meta, &random_id(), add).await.map(drop)
+    }
+
+    /// Puts the threads beside the history of a document that is about to be deleted.
+    ///
+    /// # Errors
+    ///
+    /// The cluster or the store fails.
+    pub async fn put_in_trash(&self, history: &History, meta: &Meta) -> Result<(), CatalogError> {
+        match self.export().await? {
+            Some(json) => history.store.put(&object(meta), json.into()).await,
+            None => history.store.delete(&object(meta)).await,
+        }
+    }
+
+    /// Gives a document that is back from the trash its threads.
+    ///
+    /// # Errors
+    ///
+    /// The cluster or the store fails.
+    pub async fn take_from_trash(&self, history: &History, meta: &Meta) -> Result<(), CatalogError> {
+        let Some(json) = history.store.get(&object(meta)).await? else { return Ok(()) };
+        self.import(meta, &json).await?;
+        history.store.delete(&object(meta)).await
+    }
+
+    fn commands(
+        &self,
+        old: &Threads,
+        new: &Threads,
+        owner: Option<&str>,
+        digest: &str,
+    ) -> Result<Vec<Command>, CatalogError> {
+        let count = |threads: &Threads| threads.values().map(|it| it.comments.len()).sum::<usize>();
+        if count(new) > count(old) && serde_json::to_vec(new).map_err(damaged)?.len() > THREADS_BYTES_MAX {
+            let words =
+                format!("the comments of a document have at most {THREADS_BYTES_MAX} bytes: delete some");
+            return Err(CatalogError::Refused(words));
+        }
+        let waiting = json!(waiting(new, owner)).to_string();
+        let mut set = self.command("HSET").arg(REVISION).arg(random_id()).arg(WAITING).arg(waiting);
+        for (id, thread) in new.iter().filter(|(id, thread)| old.get(*id) != Some(thread)) {
+            set = set.arg(id).arg(json!(thread).to_string());
+        }
+        let done = Command::new("ZADD").key(&self.done).arg(now_ms().to_string()).arg(digest);
+        let trim = Command::new("ZREMRANGEBYRANK").key(&self.done).int(0).int(-1 - DONE_MAX);
+        let gone = old.keys().filter(|id| !new.contains_key(*id)).map(|id| self.command("HDEL").arg(id));
+        Ok([set, done, trim].into_iter().chain(gone).collect())
+    }
+
+    /// Lists the document for these people. Nothing unlists it, so no race can hide a thread.
+    async fn tell(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
+        let told: Vec<_> = people.into_iter().map(|person| self.tell_one(commented_key(person))).collect();
+        try_join_all(told).await.map(drop)
+    }
+
+    async fn tell_one(&self, key: String) -> Result<(), ClientError> {
+        let add = Command::new("ZADD").key(&key).arg(now_ms().to_string()).arg(self.id.as_str());
+        let trim = Command::new("ZREMRANGEBYRANK").key(&key).int(0).int(-1 - COMMENTED_MAX);
+        match self.client.transaction(&key, vec![add, trim]).await {
+            Err(error) if !error.is_damage() => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    fn score(&self, digest: &str) -> Command {
+        Command::new("ZSCORE").key(&self.done).arg(digest)
+    }
+
+    fn command(&self, name: &'static str) -> Command {
+        Command::new(name).key(&self.hash)
+    }
+}
+
+/// Returns the documents with a thread that waits for the person with this id, the last commented first.
+///
+/// # Errors
+///
+/// The cluster fails.
+pub async fn waiting_for(client: &Client, person: &str) -> Result<Vec<DocumentId>, ClientError> {
+    let listed = client.call(Command::new("ZREVRANGE").key(commented_key(person)).int(0).int(-1)).await?;
+    let ids = listed.elements().unwrap_or_default().iter().filter_map(|id| id.as_str()?.parse().ok());
+    let checks: Vec<_> = ids.map(|id| if_waiting(client, id, person)).collect();
+    Ok(try_join_all(checks).await?.into_iter().flatten().collect())
+}
+
+async fn if_waiting(
+    client: &Client,
+    id: DocumentId,
+    person: &str,
+) -> Result<Option<DocumentId>, ClientError> {
+    let json = match client.call(Comments::of(client, &id).command("HGET").arg(WAITING)).await {
+        Err(error) if error.is_damage() => return Ok(None),
+        json => json?,
+    };
+    let people: Option<BTreeSet<String>> = json.as_bytes().and_then(|it| serde_json::from_slice(it).ok());
+    Ok(people.is_some_and(|people| people.contains(person)).then_some(id))
+}
+
+/// Returns an id for a command that has none.
+pub fn random_id() -> String {
+    format!("{:016x}", rng::random_u64())
+}
+
+fn waiting<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&'t str> {
+    threads.values().flat_map(|thread| thread.waits_for(owner)).collect()
+}
+
+fn commented_key(person: &str) -> String {
+    format!("docs:commented:{:x}", Sha1::digest(person))
+}
+
+fn object(meta: &Meta) -> String {
+    format!("{}/comments", history::folder(meta.id.as_str(), meta.created))
+}
+
+fn read(hash: Value) -> Result<Threads, CatalogError> {
+    let pairs = hash.into_pairs().unwrap_or_default();
+    let threads = pairs.iter().filter(|(field, _)| field.as_str().is_some_and(|it| !it.starts_with(':')));
+    let parsed =
+        threads.map(|(_, json)| serde_json::from_slice::<Thread>(json.as_bytes().unwrap_or_default()));
+    parsed.map(|thread| thread.map(|it| (it.id.clone(), it)).map_err(damaged)).collect()
+}
+
+fn damaged(why: serde_json::Error) -> CatalogError {
+    CatalogError::Damaged(format!("a thread of comments cannot be read: {why}"))
+}
+
+fn unsaved(why: &str) -> CatalogError {
+    ClientError::Deadline(why.into()).into()
+}

@@ -1,0 +1,14 @@
+//! Stored data about documents.
+//!
+//! - [`catalog`]: the document list. [`search`]: per-user listings and full-text search.
+//! - [`history`]: versions and the trash, in an object store.
+//! - [`comments`]: comment threads. [`webhooks`]: subscriptions and their delivery queue.
+//! - [`export`]: readable forms of a document. [`memory`]: the memory budget for open documents.
+
+pub mod catalog;
+pub mod comments;
+pub mod export;
+pub mod history;
+pub mod memory;
+pub mod search;
+pub mod webhooks;

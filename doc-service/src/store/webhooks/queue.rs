@@ -1,0 +1,260 @@
+//! The waiting messages of one webhook: a sorted set in the cluster, whose score is the time of the next
+//! attempt. A message leaves it only when it was delivered, or given up.
+
+use std::time::UNIX_EPOCH;
+
+use rustidocs_document::Kind;
+use rustidocs_document::catalog::Meta;
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::rng;
+use rustidocs_runtime::time::Duration;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use sha1::{Digest, Sha1};
+use shared::limits::{WEBHOOK_REQUESTS_MAX, WEBHOOK_WAITING_MAX};
+use shared::resp::Value;
+
+use super::EventType;
+
+/// Time without a save after which a change is told, milliseconds. While people type, saves are 3 s apart.
+const QUIET_MS: u64 = 5_000;
+
+/// Time after which a change is told although people go on typing, milliseconds.
+const DEBOUNCE_MS_MAX: u64 = 60_000;
+
+/// Time limit for one request.
+pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
+
+/// Time for which one service has an entry to itself, milliseconds. It needs one round trip.
+const CLAIM_MS: i64 = 5_000;
+
+/// Pauses between the attempts, seconds: three days in all, as Standard Webhooks suggests.
+const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400];
+
+/// Time after which the keys of a webhook end if nothing is written, seconds. A service may write them just
+/// after the webhook was removed.
+const KEPT_S: i64 = 30 * 24 * 3_600;
+
+/// The document that a message is about.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Subject {
+    id: String,
+    kind: Kind,
+    workspace: String,
+}
+
+/// A message. All its attempts have the same id and the same body.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Message {
+    pub(super) id: String,
+    pub(super) body: String,
+    /// Number of attempts that have begun.
+    attempts: usize,
+}
+
+/// A member of the sorted set.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Member {
+    /// A changed document. Each further change puts it off.
+    Quiet(Subject),
+    /// The same document. Further changes do not put it off.
+    Deadline(Subject),
+    Message(Message),
+}
+
+/// The queue of one webhook.
+pub(super) struct Queue<'a> {
+    client: &'a Client,
+    key: String,
+}
+
+impl Subject {
+    pub(super) fn of(meta: &Meta) -> Subject {
+        Subject { id: meta.id.to_string(), kind: meta.kind, workspace: meta.workspace.clone() }
+    }
+}
+
+impl Message {
+    fn new(event: EventType, subject: &Subject, now_ms: u64) -> Message {
+        let body = json!({ "type": event, "timestamp": timestamp(now_ms), "data": subject }).to_string();
+        Message { id: format!("msg_{:016x}{:016x}", rng::random_u64(), rng::random_u64()), body, attempts: 0 }
+    }
+
+    /// Returns the pause after its last attempt, milliseconds. `None` if there is no further one.
+    fn pause_ms(&self) -> Option<u64> {
+        PAUSES_S.get(self.attempts.saturating_sub(1)).map(|seconds| seconds * 1_000)
+    }
+}
+
+impl<'a> Queue<'a> {
+    pub(super) fn new(client: &'a Client, webhook: &str) -> Queue<'a> {
+        Queue { client, key: format!("docs:{{webhooks}}:queue:{webhook}") }
+    }
+
+    pub(super) async fn add(
+        &self,
+        event: EventType,
+        subject: Subject,
+        now_ms: u64,
+    ) -> Result<(), ClientError> {
+        let (quiet, deadline) = (Member::Quiet(subject.clone()), Member::Deadline(subject.clone()));
+        let at_once = || self.put(&[], now_ms, &Member::Message(Message::new(event, &subject, now_ms)));
+        let mut commands = match event {
+            EventType::Created => vec![at_once()],
+            EventType::Changed => {
+                vec![
+                    self.put(&[], now_ms + QUIET_MS, &quiet),
+                    self.put(&["NX"], now_ms + DEBOUNCE_MS_MAX, &deadline),
+                ]
+            }
+            EventType::Deleted => vec![self.remove(&quiet), self.remove(&deadline), at_once()],
+        };
+        commands.push(Command::new("ZREMRANGEBYRANK").key(&self.key).int(WEBHOOK_WAITING_MAX as i64).int(-1));
+        let dropped = self.write(commands).await?.iter().rev().nth(1).and_then(Value::as_int).unwrap_or(0);
+        if dropped > 0 {
+            tracing::error!(queue = self.key, dropped, "too many messages wait for a webhook");
+        }
+        Ok(())
+    }
+
+    /// Takes messages that are due, for one attempt each. They stay in the queue, in case this service dies.
+    pub(super) async fn take(&self, now_ms: u64) -> Result<Vec<Message>, ClientError> {
+        let due = Command::new("ZRANGEBYSCORE").key(&self.key).arg("-inf").arg(now_ms.to_string());
+        let due =
+            self.client.call(due.arg("LIMIT").int(0).int(WEBHOOK_REQUESTS_MAX as i64).idempotent()).await?;
+        let mut taken = Vec::new();
+        for bytes in due.elements().unwrap_or_default().iter().filter_map(Value::as_bytes) {
+            let mut commands = vec![Command::new("ZREM").key(&self.key).arg(bytes)];
+            let (mut message, name) = match serde_json::from_slice(bytes) {
+                Ok(Member::Quiet(subject) | Member::Deadline(subject)) => {
+                    let both = [Member::Quiet(subject.clone()), Member::Deadline(subject.clone())];
+                    commands.extend(both.iter().map(|member| self.remove(member)));
+                    (Message::new(EventType::Changed, &subject, now_ms), encoded(&both[0]))
+                }
+                Ok(Member::Message(message)) => (message, bytes.to_vec()),
+                Err(_) => {
+                    self.write(commands).await?;
+                    continue;
+                }
+            };
+            if self.claim(&name).await? {
+                message.attempts += 1;
+                let again_ms = now_ms + REQUEST_DEADLINE.as_millis() as u64 + message.pause_ms().unwrap_or(0);
+                commands.push(self.put(&[], again_ms, &Member::Message(message.clone())));
+                self.write(commands).await?;
+                taken.push(message);
+            }
+        }
+        Ok(taken)
+    }
+
+    /// Records the result of an attempt. Returns true if the message is given up.
+    pub(super) async fn conclude(
+        &self,
+        message: Message,
+        result: Result<(), String>,
+        now_ms: u64,
+    ) -> Result<bool, ClientError> {
+        let pause_ms = message.pause_ms().filter(|_| result.is_err());
+        let member = Member::Message(message);
+        let mut commands = vec![
+            pause_ms.map_or_else(|| self.remove(&member), |pause| self.put(&["XX"], now_ms + pause, &member)),
+        ];
+        if let Err(why) = &result {
+            let note =
+                Command::new("SET").key(self.failure_key()).arg(format!("{}: {why}", timestamp(now_ms)));
+            commands.push(note.arg("EX").int(KEPT_S));
+        }
+        self.write(commands).await.map(|_| result.is_err() && pause_ms.is_none())
+    }
+
+    /// Returns the number of entries, and the last failure.
+    pub(super) async fn status(&self) -> Result<(u64, Option<String>), ClientError> {
+        let waiting = self.client.call(Command::new("ZCARD").key(&self.key).idempotent()).await?;
+        let failure = self.client.call(Command::new("GET").key(self.failure_key()).idempotent()).await?;
+        Ok((waiting.as_int().unwrap_or(0).unsigned_abs(), failure.as_str().map(str::to_owned)))
+    }
+
+    pub(super) async fn clear(&self) -> Result<(), ClientError> {
+        self.client
+            .call(Command::new("DEL").key(&self.key).key(self.failure_key()).idempotent())
+            .await
+            .map(drop)
+    }
+
+    /// Returns true for only one of the services that found an entry at the same time.
+    async fn claim(&self, name: &[u8]) -> Result<bool, ClientError> {
+        let claim = Command::new("SET").key(format!("{}:claim:{:x}", self.key, Sha1::digest(name)));
+        Ok(!self.client.call(claim.arg("claimed").arg("NX").arg("PX").int(CLAIM_MS)).await?.is_null())
+    }
+
+    async fn write(&self, mut commands: Vec<Command>) -> Result<Vec<Value>, ClientError> {
+        commands.push(Command::new("EXPIRE").key(&self.key).int(KEPT_S));
+        self.client.transaction(&self.key, commands.into_iter().map(Command::idempotent).collect()).await
+    }
+
+    fn put(&self, options: &[&str], due_ms: u64, member: &Member) -> Command {
+        let add = options.iter().fold(Command::new("ZADD").key(&self.key), Command::arg);
+        add.arg(due_ms.to_string()).arg(encoded(member))
+    }
+
+    fn remove(&self, member: &Member) -> Command {
+        Command::new("ZREM").key(&self.key).arg(encoded(member))
+    }
+
+    fn failure_key(&self) -> String {
+        format!("{}:failure", self.key)
+    }
+}
+
+fn encoded(member: &Member) -> Vec<u8> {
+    serde_json::to_vec(member).unwrap_or_default()
+}
+
+fn timestamp(ms: u64) -> String {
+    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_runtime::testing::Node;
+    use rustidocs_runtime::testing::folder::TempFolder;
+
+    use super::*;
+
+    fn subject(id: &str) -> Subject {
+        Subject::of(&Meta::of_unknown(&id.parse().unwrap(), 0))
+    }
+
+    #[tokio::test]
+    async fn changes_wait_for_a_pause_but_not_for_ever_and_failures_are_tried_again() {
+        let folder = TempFolder::new("webhooks");
+        let node = Node::redis(folder.path(), &[]);
+        let client = Client::connect_url(&node.url()).await.unwrap();
+        let queue = Queue::new(&client, "one");
+        for now_ms in (0..DEBOUNCE_MS_MAX).step_by(3_000) {
+            queue.add(EventType::Changed, subject("notes"), now_ms).await.unwrap();
+            assert_eq!(queue.take(now_ms + 2_999).await.unwrap(), [], "somebody still types");
+        }
+        let [mut message] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        let (first, mut now_ms) = (message.clone(), DEBOUNCE_MS_MAX);
+        for pause_s in PAUSES_S {
+            assert!(!queue.conclude(message, Err("503".into()), now_ms).await.unwrap());
+            now_ms += pause_s * 1_000;
+            assert_eq!(queue.take(now_ms - 1).await.unwrap(), []);
+            [message] = queue.take(now_ms).await.unwrap().try_into().unwrap();
+            assert_eq!((&message.id, &message.body), (&first.id, &first.body));
+        }
+        assert!(queue.conclude(message, Err("503".into()), now_ms).await.unwrap(), "it is given up");
+
+        queue.add(EventType::Changed, subject("gone"), 0).await.unwrap();
+        queue.add(EventType::Deleted, subject("gone"), 1).await.unwrap();
+        let [deleted] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        // The service dies during its attempt.
+        let [again] = queue.take(2 * DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
+        assert!(again.id == deleted.id && again.body.contains("document.deleted"), "{again:?}");
+        queue.conclude(again, Ok(()), 0).await.unwrap();
+        assert_eq!(queue.status().await.unwrap().0, 0);
+    }
+}

@@ -1,0 +1,182 @@
+//! Programs hear of changes without Yjs: events and webhooks (`docs/API.md`).
+
+use futures_util::{SinkExt, StreamExt};
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::testing::{Cluster, Service, wait};
+use rustidocs_runtime::time::timeout;
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::{WebSocketStream, client_async};
+
+use crate::support::browser::Browser;
+use crate::support::http::{request, send};
+use crate::support::lines::Lines;
+use crate::support::resp::wait_snapshot;
+use crate::support::stage::{Stage, service_on};
+use crate::support::tokens::{keys, token};
+use crate::support::ws::Ws;
+use crate::support::yjs::Yjs;
+
+/// Server-sent events, as curl gets them.
+struct Events(Lines);
+
+impl Events {
+    fn open(service: &Service, path: &str, after: &Value) -> Events {
+        let (address, header) = (
+            format!("http://{}/documents/{path}", service.address()),
+            format!("Last-Event-ID: {}", after.as_str().unwrap_or("")),
+        );
+        Events(Lines::of("curl", &["--silent", "--no-buffer", "--header", &header, &address]))
+    }
+
+    /// Returns the next event, and its id apart from it.
+    fn next(&mut self) -> (Value, Value) {
+        let mut id = Value::Null;
+        loop {
+            match self.0.next().split_once(": ") {
+                Some(("id", named)) => id = named.into(),
+                Some(("data", json)) => {
+                    let mut event: Value = serde_json::from_str(json).unwrap();
+                    assert_eq!(event.as_object_mut().unwrap().remove("id").unwrap_or_default(), id);
+                    return (event, id);
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+fn create(service: &Service, body: Value) {
+    assert_eq!(request(service, "POST", "/documents", Some(body)).status, 201);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_text_is_followed_through_another_service_with_authors_and_resumes() {
+    let cluster = Cluster::ours(3, 0);
+    let options = keys(cluster.folder().path());
+    let options = options.each_ref().map(String::as_str);
+    let (other, stage) = (service_on(&cluster, &options), Stage::on(cluster, &options));
+    let admin = format!("Bearer {}", token(json!({ "everything": true, "role": "admin" })));
+    let ask = |method, path: &str, body| {
+        send(&stage.address(), method, path, &[("authorization", &admin)], Some(body))
+    };
+    let anas = token(json!({ "document": "notes", "role": "write", "name": "Ana", "sub": "ana" }));
+    ask("POST", "/documents", json!({ "kind": "text", "id": "notes" }));
+    ask("POST", "/documents/notes/edits", json!([{ "do": "append", "text": "🙂 tea" }]));
+    let link = ask("POST", "/links/notes", json!({ "role": "read" })).json();
+    let path = format!("notes/events?token={}", link["address"].as_str().unwrap().split_once('#').unwrap().1);
+    let content = |text| json!({ "type": "content", "author": null, "text": text });
+    let by_ana =
+        |delta| json!({ "type": "change", "author": { "id": "ana", "name": "Ana" }, "delta": delta });
+
+    let mut events = Events::open(&other, &path, &Value::Null);
+    assert_eq!(events.next().0, content("🙂 tea"));
+    let mut ana = Ws::join(&stage.address(), &format!("notes?token={anas}")).await;
+    ana.type_in("!").await;
+    let (typed, last) = events.next();
+    assert_eq!(typed, by_ana(json!([{ "retain": 5 }, { "insert": "!" }])));
+    drop(events);
+    // A deletion has no client id, so its author cannot come from the update.
+    ana.delete_first(3).await;
+    let mut events = Events::open(&other, &path, &last);
+    assert_eq!(events.next().0, by_ana(json!([{ "delete": 2 }])));
+    assert_eq!(
+        Events::open(&stage.service, &path, &last).next().0,
+        content("tea!"),
+        "the id of another service"
+    );
+
+    ask("DELETE", &format!("/links/notes?link={}", link["id"].as_str().unwrap()), json!({}));
+    assert_eq!(events.next().0["status"], 401);
+    let mut events = Events::open(&other, &format!("notes/events?token={anas}"), &Value::Null);
+    events.next();
+    ask("DELETE", "/documents/notes", json!({}));
+    assert_eq!(events.next().0["code"], "no_document");
+}
+
+async fn hear(socket: &mut WebSocketStream<TcpStream>) -> Value {
+    loop {
+        if let Message::Text(json) = timeout(wait::TIMEOUT, socket.next()).await.unwrap().unwrap().unwrap() {
+            return serde_json::from_str(&json).unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_plain_websocket_sends_commands_and_hears_computed_values() {
+    let stage = Stage::ours();
+    create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
+    let stream = TcpStream::connect(&stage.address()).await.unwrap();
+    let (mut socket, _) =
+        client_async(format!("ws://{}/documents/shop/events", stage.address()), stream).await.unwrap();
+    assert_eq!(hear(&mut socket).await["cells"], json!({ "Sheet1": {} }));
+
+    let commands = json!([{ "do": "append_rows", "values": [[3, "=A1*2"]] }]);
+    socket.send(json!({ "request": 7, "commands": commands }).to_string().into()).await.unwrap();
+    let mut both = [hear(&mut socket).await, hear(&mut socket).await];
+    both.sort_by_key(|message| message["type"].to_string());
+    assert_eq!(
+        (&both[0]["request"], &both[0]["results"]),
+        (&json!(7), &json!([{ "range": "Sheet1!A1:B1" }]))
+    );
+    assert_eq!(
+        (&both[1]["author"]["name"], &both[1]["cells"]["Sheet1"]),
+        (&json!("Program"), &json!({ "A1": 3, "B1": 6 }))
+    );
+    socket
+        .send(json!({ "request": 8, "commands": [{ "do": "type", "at": "A1" }] }).to_string().into())
+        .await
+        .unwrap();
+    let refusal = hear(&mut socket).await;
+    assert_eq!((&refusal["request"], &refusal["pointer"]), (&json!(8), &json!("/commands/0/text")));
+
+    let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
+    ana.types("A1", "5").await;
+    let typed = hear(&mut socket).await;
+    assert_eq!(
+        (&typed["author"]["name"], &typed["cells"]["Sheet1"]),
+        (&json!("Ana"), &json!({ "A1": 5, "B1": 10 }))
+    );
+    ana.does(json!({ "do": "add_sheet" })).await;
+    assert_eq!(hear(&mut socket).await["sheets"], json!(["Sheet1", "Sheet2"]));
+}
+
+#[test]
+fn a_webhook_is_signed_and_tried_again_by_a_service_that_was_killed() {
+    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
+    let mut receiver = Yjs::run(&["applications.mjs", &stage.address()]);
+    let added =
+        request(&stage.service, "POST", "/webhooks", Some(json!({ "url": receiver.ask("url", json!({})) })))
+            .json();
+    receiver.ask("answer", json!({ "secret": added["secret"], "status": 503 }));
+    create(&stage.service, json!({ "kind": "text", "id": "notes" }));
+    for text in ["a", "ab", "abc"] {
+        let edit = json!([{ "do": "append", "text": text[text.len() - 1..] }]);
+        request(&stage.service, "POST", "/documents/notes/edits", Some(edit));
+        wait_snapshot(&stage.cluster, "notes", text);
+    }
+    let listed = wait::until_some("an attempt has failed", || {
+        let listed = request(&stage.service, "GET", "/webhooks", None).body;
+        listed.contains("503 Service Unavailable").then_some(listed)
+    });
+    assert!(!listed.contains("whsec_"), "{listed}");
+    stage.service.kill();
+    receiver.ask("answer", json!({ "status": 204 }));
+    stage.service.start();
+    let mut delivered = |count: usize| {
+        wait::until_some("the messages have arrived", || {
+            let attempts = receiver.ask("attempts", json!({})).as_array().unwrap().clone();
+            let mut taken: Vec<Value> = attempts.iter().filter(|it| it["status"] == 204).cloned().collect();
+            taken.sort_by_key(|it| it["type"].to_string());
+            (taken.len() >= count).then(|| (attempts[0].clone(), taken))
+        })
+    };
+    delivered(2);
+    request(&stage.service, "DELETE", "/documents/notes", None);
+    let (failed, taken) = delivered(3);
+    let types: Vec<_> = taken.iter().map(|it| it["type"].as_str().unwrap()).collect();
+    assert_eq!(types, ["document.changed", "document.created", "document.deleted"]);
+    assert_eq!((&failed["id"], &failed["document"]), (&taken[1]["id"], &json!("notes")));
+    let path = format!("/webhooks/{}", added["id"].as_str().unwrap());
+    assert_eq!([(); 2].map(|()| request(&stage.service, "DELETE", &path, None).status), [204, 404]);
+}

@@ -1,0 +1,217 @@
+//! Programs read and write with plain HTTP: `docs/API.md`.
+
+mod control;
+mod events;
+mod examples;
+mod http;
+mod roots;
+
+use std::collections::BTreeSet;
+use std::process::Command;
+use std::thread;
+
+use rustidocs_runtime::testing::curl::curl;
+use rustidocs_runtime::testing::{Cluster, Service, TempFolder, wait};
+use serde_json::{Value, json};
+
+use crate::support::browser::Browser;
+use crate::support::http::{Answer, request, send};
+use crate::support::stage::{Stage, service_on};
+use crate::support::team::objects;
+use crate::support::ws::Ws;
+
+/// A service with the sheet `shop` and the text `plan`.
+fn stage() -> Stage {
+    let stage = Stage::ours();
+    for (kind, id) in [("sheet", "shop"), ("text", "plan")] {
+        let created = request(&stage.service, "POST", "/documents", Some(json!({ "kind": kind, "id": id })));
+        assert_eq!(created.status, 201);
+    }
+    stage
+}
+
+fn write(service: &Service, path: &str, headers: &[(&str, &str)], body: Value) -> Answer {
+    let method = if path.contains("/values/") { "PUT" } else { "POST" };
+    send(&service.address(), method, &format!("/documents/{path}"), headers, Some(body))
+}
+
+fn read(service: &Service, path: &str) -> Answer {
+    request(service, "GET", &format!("/documents/{path}"), None)
+}
+
+fn values(service: &Service, range: &str) -> Value {
+    read(service, &format!("shop/values/{range}")).json()["values"].take()
+}
+
+fn put(service: &Service, path: &str, media_type: &str, data: &str) {
+    let address = format!("http://{}/documents/{path}", service.address());
+    curl(&["-X", "PUT", &address, "-H", &format!("Content-Type: {media_type}"), "--data-binary", data]);
+}
+
+fn etag(answer: &Answer) -> &str {
+    answer.head.lines().find_map(|line| line.strip_prefix("etag: ")).unwrap_or_else(|| panic!("{answer:?}"))
+}
+
+#[test]
+fn the_commands_of_the_guide_print_what_it_says() {
+    let cluster = Cluster::ours(3, 0);
+    let objects = objects(cluster.folder().path());
+    let stage = Stage::on(cluster, &["--objects", &objects]);
+    let guide =
+        concat!(include_str!("../../../../docs/API.md"), include_str!("../../../../docs/VERSIONS.md"));
+    let blocks = |language: &str| -> Vec<&str> {
+        let fenced = guide.split("```").skip(1).step_by(2);
+        fenced.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+    };
+    let script = blocks("sh").join("echo; echo ---\n").replace("127.0.0.1:8080", &stage.address());
+    let output = Command::new("bash").args(["-ec", &script]).env("no_proxy", "*").output().unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap().replace("\r\n", "\n");
+    let printed: Vec<&str> = printed.split("---").map(str::trim).collect();
+    assert_eq!(printed, blocks("text").into_iter().map(str::trim).collect::<Vec<_>>());
+}
+
+#[tokio::test]
+async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
+    let mut stage = stage();
+    let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
+    let service = &stage.service;
+    write(service, "shop/values/A1", &[], json!({ "values": [["$4.50", "=A1*2", "2026-02-14", true]] }));
+    write(service, "shop/values/A2", &[], json!({ "values": [["007", "=A1"]], "raw": true }));
+    write(service, "shop/values/C2?locale=de_DE", &[], json!({ "values": [["1,5"]] }));
+    ana.sees("B1", "$9.00").await;
+    ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "Program"))
+        .await;
+    assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
+    assert_eq!(values(service, "A1:B2?as=formulas"), json!([[4.5, "=A1*2"], ["007", "'=A1"]]));
+    write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
+    assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value is read by itself");
+    write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
+    // What was answered is saved.
+    stage.service.kill();
+    stage.service.start();
+    let all = json!([[4.5, 9, "2026-02-14", true], ["007", "=A1", 1.5, null]]);
+    assert_eq!(values(&stage.service, "Sheet1"), all);
+}
+
+#[test]
+fn four_writers_through_two_services_keep_all_their_rows() {
+    let stage = stage();
+    let other = service_on(&stage.cluster, &[]);
+    let addresses = [stage.address(), other.address()];
+    thread::scope(|scope| {
+        for writer in 0..4 {
+            let address = &addresses[writer % 2];
+            scope.spawn(move || {
+                for row in 0..20 {
+                    let body = json!({ "values": [[writer, row]] });
+                    assert_eq!(send(address, "POST", "/documents/shop/rows", &[], Some(body)).status, 200);
+                }
+            });
+        }
+    });
+    let wanted: BTreeSet<_> = (0..80).map(|at| json!([at / 20, at % 20]).to_string()).collect();
+    wait::until("all rows are there", || values(&other, "A:B").as_array().unwrap().len() >= 80);
+    let rows = values(&other, "A:B");
+    assert_eq!(rows.as_array().unwrap().iter().map(Value::to_string).collect::<BTreeSet<_>>(), wanted);
+}
+
+#[test]
+fn a_refused_request_changes_nothing_and_names_the_field() {
+    let stage = stage();
+    let typed = json!({ "do": "type", "at": "A1", "text": "first" });
+    let appended = json!({ "do": "append", "text": "first" });
+    for (path, body, status, pointer) in [
+        ("shop/edits", json!([typed, { "do": "type", "at": "A2", "text": "=1)" }]), 422, "/1"),
+        ("shop/edits", json!([typed, { "do": "clear", "range": "A1", "sheet": "No" }]), 422, "/1/sheet"),
+        ("shop/edits", json!([{ "do": "format", "range": "A1", "change": { "fill": "red" } }]), 422, "/0"),
+        ("shop/values/A1", json!({ "values": [["first", "=1)"]] }), 422, "/values/0/1"),
+        ("shop/values/A1:B1", json!({ "values": [[1, 2, 3]] }), 422, "/values"),
+        ("shop/rows", json!({ "values": [[1]], "shet": "Prices" }), 400, "/shet"),
+        ("plan/edits", json!([appended, { "do": "delete", "find": "second" }]), 422, "/1"),
+    ] {
+        let refused = write(&stage.service, path, &[], body);
+        assert_eq!(
+            (refused.status, refused.json()["pointer"].as_str()),
+            (status, Some(pointer)),
+            "{refused:?}"
+        );
+        assert!(refused.head.contains("application/problem+json"), "{refused:?}");
+    }
+    assert_eq!(values(&stage.service, "A1"), json!([[null]]));
+    assert_eq!(read(&stage.service, "plan/content").body, "");
+    assert_eq!(read(&stage.service, "plan/values/A1").status, 409);
+    let deleted = request(&stage.service, "DELETE", "/documents/shop/rows", None);
+    assert!(deleted.status == 405 && deleted.head.contains("allow: POST"), "{deleted:?}");
+    assert_eq!(write(&stage.service, "nothing/rows", &[], json!({ "values": [[1]] })).status, 404);
+}
+
+#[test]
+fn a_tag_lets_one_program_write_and_a_key_lets_it_write_once() {
+    let stage = stage();
+    let services = [&stage.service, &service_on(&stage.cluster, &[])];
+    let before = read(services[0], "shop/values/A1");
+    let statuses = services.map(|service| {
+        write(service, "shop/values/A1", &[("if-match", etag(&before))], json!({ "values": [[1]] })).status
+    });
+    assert_eq!(statuses, [200, 412]);
+
+    let key = [("idempotency-key", "order-1")];
+    wait::until("both have the cell", || values(services[1], "A1") == json!([[1]]));
+    let answers = services.map(|service| write(service, "shop/rows", &key, json!({ "values": [[2]] })).body);
+    assert_eq!(answers, [r#"{"range":"Sheet1!A2"}"#; 2]);
+    assert_eq!(
+        write(services[0], "shop/rows", &key, json!({ "values": [[3]] })).json()["code"],
+        "key_reused"
+    );
+    assert_eq!(values(services[0], "A:A"), json!([[1], [2]]));
+}
+
+#[tokio::test]
+async fn a_new_text_keeps_what_people_typed_since_the_program_read_it() {
+    let stage = stage();
+    put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
+    let mut ana = Ws::join(&stage.address(), "plan").await;
+    let seen = read(&stage.service, "plan/content").body;
+    ana.type_in("Bring cake.").await;
+    ana.seen().await;
+    put(&stage.service, "plan/content", "text/plain", &seen.replace("Monday", "Friday"));
+    ana.wait_text("# Plan\n\nWe meet on Friday.\nBring cake.").await;
+}
+
+#[test]
+fn whole_files_replace_a_sheet_and_a_slash_in_an_id_is_encoded() {
+    let (stage, folder) = (stage(), TempFolder::new("api"));
+    let service = &stage.service;
+    write(service, "shop/values/A1", &[], json!({ "values": [[1, 2, 3], [4], [5]] }));
+    put(service, "shop/content?locale=de_DE", "text/csv", "\"1,500\",1.250\n");
+    assert_eq!(values(service, "Sheet1"), json!([[1.5, 1250]]));
+    put(service, "shop/content", "text/csv", "tea,3\ncake,4\n");
+    write(service, "shop/rows", &[], json!({ "values": [["all", "=SUM(B1:B2)"]] }));
+    assert_eq!(values(service, "Sheet1"), json!([["tea", 3], ["cake", 4], ["all", 7]]));
+
+    let xlsx = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+    for (format, media_type) in [("xlsx", xlsx), ("yjs", "application/vnd.yjs.update")] {
+        let file = folder.path().join(format).display().to_string();
+        curl(&["-o", &file, &format!("http://{}/documents/shop/content?as={format}", service.address())]);
+        request(
+            service,
+            "POST",
+            "/documents",
+            Some(json!({ "kind": "sheet", "id": format!("copy/{format}") })),
+        );
+        put(service, &format!("copy%2F{format}/content"), media_type, &format!("@{file}"));
+        let copy = read(service, &format!("copy%2F{format}/values/A3:B3?as=formulas")).json();
+        assert_eq!(copy["values"], json!([["all", "=SUM(B1:B2)"]]), "{format}");
+    }
+}
+
+#[test]
+fn a_new_text_keeps_what_came_through_another_service_since_it_was_read() {
+    let stage = stage();
+    let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
+    put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");
+    let text = read(one, "plan/content").body;
+    write(&other, "plan/edits", &[], json!([{ "do": "append", "text": "Friday: soup\n" }]));
+    put(&other, "plan/content", "text/plain", &text.replace("tea", "coffee"));
+    assert_eq!(read(&other, "plan/content").body, "Monday: coffee\nTuesday: cake\nFriday: soup\n");
+}

@@ -1,0 +1,81 @@
+//! Tests data beside the text or the sheets of a document: it is listed, removed, or refused.
+
+use rustidocs_runtime::testing::Cluster;
+use serde_json::json;
+use shared::protocol::Message;
+use yrs::{Text, Transact, WriteTxn};
+
+use crate::support::http::{request, send};
+use crate::support::resp::wait_snapshot;
+use crate::support::stage::Stage;
+use crate::support::tokens::{keys, token};
+use crate::support::ws::{Ws, new_doc};
+use crate::support::yjs::Yjs;
+
+/// Makes the message of somebody who writes letters into a root.
+fn written(root: &str, letters: &str) -> Vec<u8> {
+    let doc = new_doc();
+    let mut txn = doc.transact_mut();
+    txn.get_or_insert_text(root).push(&mut txn, letters);
+    Message::Update(&txn.encode_update_v1()).encode()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_owner_sees_and_removes_the_roots_of_a_guest() {
+    let cluster = Cluster::ours(3, 0);
+    let options = keys(cluster.folder().path());
+    let mut stage = Stage::on(cluster, &options.each_ref().map(String::as_str));
+    let address = stage.address();
+    let of = |role: &str| token(json!({ "everything": true, "role": role }));
+    let ask = |role: &str, method: &str, path: &str| {
+        send(&address, method, path, &[("authorization", &format!("Bearer {}", of(role)))], None)
+    };
+    let mut guest = Ws::join(&address, &format!("notes?token={}", of("write"))).await;
+    guest.send(&written("a", "1")).await;
+    guest.send(&written("b", "2")).await;
+    guest.send(&written("meta", &"x".repeat(100_000))).await;
+    wait_snapshot(&stage.cluster, "notes", "1\n2");
+    let everything = ask("admin", "DELETE", "/roots/notes");
+    assert!(everything.status == 400 && everything.error().contains("?name="), "{everything:?}");
+    assert_eq!(ask("admin", "DELETE", "/roots/notes?name=c").status, 404);
+    assert_eq!(ask("admin", "DELETE", "/roots/notes?nane=b").status, 400);
+    assert_eq!(ask("admin", "DELETE", "/roots/notes?name=b").status, 204);
+
+    guest.type_in("mine").await;
+    wait_snapshot(&stage.cluster, "notes", "mine\n1");
+    let list = ask("read", "GET", "/roots/notes").json();
+    let names = [&list["roots"][0]["name"], &list["roots"][1]["name"]];
+    assert_eq!(json!([names, list["count"], list["has_own_content"]]), json!([["meta", "a"], 2, true]));
+    assert!(list["bytes"].as_u64().unwrap() > 100_000, "{list}");
+    assert_eq!(ask("write", "DELETE", "/roots/notes").status, 403);
+    assert_eq!(ask("admin", "DELETE", "/roots/notes").status, 204);
+    stage.service.kill();
+    stage.service.start();
+    assert_eq!(ask("read", "GET", "/roots/notes").json()["count"], 0);
+    assert_eq!(ask("read", "GET", "/documents/notes?format=text").body, "mine");
+}
+
+#[tokio::test]
+async fn a_sheet_refuses_other_roots_in_words() {
+    let stage = Stage::ours();
+    let sheet = json!({ "kind": "sheet", "id": "budget" });
+    assert_eq!(request(&stage.service, "POST", "/documents", Some(sheet)).status, 201);
+    let mut guest = Ws::join(&stage.address(), "budget").await;
+    guest.send(&written("junk", "x")).await;
+    let closed = format!("{:?}", guest.wait_closed().await);
+    assert!(closed.contains("holds only the maps"), "{closed}");
+    assert_eq!(request(&stage.service, "GET", "/roots/budget", None).json()["count"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_tells_of_other_roots_and_can_be_edited_again_when_they_are_removed() {
+    let stage = Stage::ours();
+    let mut guest = Ws::join(&stage.address(), "notes").await;
+    guest.type_in("mine").await;
+    wait_snapshot(&stage.cluster, "notes", "mine");
+    let mut owner = Yjs::run(&["roots.mjs", &stage.address()]);
+    owner.ask("open", json!({}));
+    guest.send(&written("junk", &"x".repeat(20_000))).await;
+    owner.ask("removeAndType", json!({}));
+    wait_snapshot(&stage.cluster, "notes", "mine again");
+}

@@ -1,0 +1,197 @@
+//! Tests spreadsheet files: those of other programs become documents, and other programs read ours.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use rustidocs_calc::Program;
+use rustidocs_files::{FileError, Options, process};
+use rustidocs_runtime::fs;
+use rustidocs_runtime::testing::{Service, TempFolder, binary, npm, office, wait};
+use serde_json::{Value, json};
+use shared::limits::SHEET_CELLS_MAX;
+
+use crate::support::http::request;
+use crate::support::stage::Stage;
+
+/// Time limit for a program that writes or converts files, seconds.
+const SECONDS_MAX: &str = "100";
+
+/// The first sheet of the workbook that all programs write.
+const PRICES: &str = "Größe,1234.5,2469\n2026-02-14,TRUE,007\n1235,,\n";
+
+/// Status, head and body of an answer.
+fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, String, Vec<u8>) {
+    let mut stream = TcpStream::connect(service.address()).unwrap();
+    stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
+    let head = format!(
+        "{method} {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n",
+        service.address(),
+        body.len()
+    );
+    stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer).unwrap();
+    let end = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n").expect("a head") + 4;
+    let head = String::from_utf8_lossy(&answer[..end]).to_lowercase();
+    (head.split(' ').nth(1).unwrap().parse().unwrap(), head, answer.split_off(end))
+}
+
+/// Makes a document from a file. Returns the answer.
+fn import(service: &Service, query: &str, file: &[u8]) -> Value {
+    let (status, _, body) = exchange(service, "POST", &format!("/files?{query}"), file);
+    let answer: Value = serde_json::from_slice(&body).unwrap();
+    assert_eq!(status, 201, "{answer}");
+    answer
+}
+
+fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
+    let mut command = Command::new("timeout");
+    command.args([SECONDS_MAX, program]).args(arguments).current_dir(folder);
+    let output = command.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{program} (cargo xtask setup installs it): {printed}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+#[test]
+fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() {
+    let (stage, folder) = (Stage::ours(), TempFolder::new("files"));
+    let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    npm::install(&tests.join("node"));
+    let file = |name: &str| folder.path().join(name);
+    let (node, python) = (tests.join("node/files.mjs"), tests.join("service/files.py"));
+    let programs = [("node", &node, "exceljs"), ("node", &node, "sheetjs")]
+        .into_iter()
+        .chain(["openpyxl", "pandas", "xlsxwriter"].map(|writer| ("/usr/bin/python3", &python, writer)));
+    let mut files: Vec<PathBuf> = Vec::new();
+    for (program, script, writer) in programs {
+        let path = file(&format!("{writer}.xlsx"));
+        run(program, &[script.to_str().unwrap(), writer, path.to_str().unwrap()], folder.path());
+        files.push(path);
+    }
+    // Gnumeric and LibreOffice write what they have read.
+    run("ssconvert", &["openpyxl.xlsx", "gnumeric.xlsx"], folder.path());
+    run("ssconvert", &["openpyxl.xlsx", "gnumeric.ods"], folder.path());
+    fs::create_dir(file("office")).unwrap();
+    office::convert("xlsx", &[&file("openpyxl.xlsx")], &file("office"));
+    files.extend([file("gnumeric.xlsx"), file("gnumeric.ods"), file("office/openpyxl.xlsx")]);
+
+    let mut ours = Vec::new();
+    for path in files {
+        let made = import(&stage.service, "title=Prices&locale=sv_SE", &fs::read(&path).unwrap());
+        let id = made["id"].as_str().unwrap();
+        assert_eq!(made["not_kept"]["values"], Value::Null, "{path:?}");
+        let csv = |sheet: &str| {
+            let path = format!("/documents/{id}?format=csv&sheet={sheet}");
+            request(&stage.service, "GET", &path, None).body
+        };
+        assert_eq!(csv("Prices%20%26%20more"), PRICES, "{path:?}");
+        assert_eq!(csv("Other"), ",\n,0.5\n", "{path:?}");
+        let (status, _, bytes) =
+            exchange(&stage.service, "GET", &format!("/documents/{id}?format=xlsx"), b"");
+        assert_eq!(status, 200);
+        let name = format!("ours-{}.xlsx", ours.len());
+        fs::write(file(&name), bytes).unwrap();
+        ours.push(file(&name));
+    }
+    // UTF-8, values as they are, and a file for each sheet.
+    let filter = "csv:Text - txt - csv (StarCalc):44,34,76,1,,0,false,false,false,false,false,-1";
+    office::convert(filter, &ours.iter().map(PathBuf::as_path).collect::<Vec<_>>(), folder.path());
+    for path in ours {
+        let name = path.file_stem().unwrap().to_str().unwrap();
+        let csv = fs::read_to_string(file(&format!("{name}-Prices & more.csv"))).unwrap();
+        assert_eq!(csv.replace('"', ""), PRICES, "{name}");
+    }
+}
+
+#[test]
+fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
+    let (stage, folder) = (Stage::ours(), TempFolder::new("arrays"));
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
+    run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
+    let file = |name: &str| folder.path().join(name);
+    fs::create_dir(file("office")).unwrap();
+    for format in ["xlsx", "xls", "ods", "csv"] {
+        office::convert(format, &[&file("arrays.xlsx")], &file("office"));
+    }
+    let theirs = fs::read_to_string(file("office/arrays.csv")).unwrap();
+    assert!(theirs.contains("5,,10,12,6,6,3,3\n90,"), "{theirs}");
+    for name in ["arrays.xlsx", "office/arrays.xlsx", "office/arrays.xls", "office/arrays.ods"] {
+        let made = import(&stage.service, "title=Arrays", &fs::read(file(name)).unwrap());
+        let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
+        assert_eq!(request(&stage.service, "GET", &path, None).body, theirs, "{name}");
+        assert_eq!(made["not_kept"]["values"], Value::Null, "{name}");
+    }
+}
+
+#[test]
+fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() {
+    let (stage, folder) = (Stage::ours(), TempFolder::new("report"));
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
+    let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());
+    let file = |name: &str| folder.path().join(name);
+    let through_us = |from: &str, to: &str| {
+        let made = import(&stage.service, "title=Sales", &fs::read(file(from)).unwrap());
+        let path = format!("/documents/{}?format=xlsx", made["id"].as_str().unwrap());
+        fs::write(file(to), exchange(&stage.service, "GET", &path, b"").2).unwrap();
+        made
+    };
+    report("write", "theirs.xlsx");
+    let made = through_us("theirs.xlsx", "ours.xlsx");
+    assert_eq!(
+        made["not_kept"],
+        json!({ "chart_details": 3, "rule_details": 1, "input_rules": 1 }),
+        "{made}"
+    );
+    fs::create_dir(file("office")).unwrap();
+    office::convert("xlsx", &[&file("ours.xlsx")], &file("office"));
+    through_us("office/ours.xlsx", "again.xlsx");
+    let kept = "bar clustered Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                col stacked Sales & more Sales!$B$2:$B$3 Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                line standard Sales & more Sales!$C$2:$C$3\n\
+                numbers from minMax\n\
+                A2:A3 None A2=($D$1) FFFFC7CE\n\
+                B2:C3 greaterThanOrEqual 9 FFFFC7CE\n\
+                D2:D3 \"open,paid\"\n";
+    for name in ["ours.xlsx", "office/ours.xlsx", "again.xlsx"] {
+        assert_eq!(report("read", name), kept, "{name}");
+    }
+}
+
+#[test]
+fn a_text_file_is_read_as_the_person_says_and_other_files_are_refused_in_words() {
+    let stage = Stage::ours();
+    let file = b"Tag;Preis\n14.02.2026;1.234,50\n";
+    let (status, _, preview) = exchange(&stage.service, "POST", "/files?preview=true&locale=de_DE", file);
+    let preview: Value = serde_json::from_slice(&preview).unwrap();
+    let form = json!({ "encoding": "UTF-8", "separator": ";", "decimal": "," });
+    assert_eq!((status, &preview["form"]), (200, &form));
+    assert_eq!(preview["rows"], json!([["Tag", "Preis"], ["14.02.2026", "1.234,50"]]));
+    let read = |query: &str| {
+        let made = import(&stage.service, query, file);
+        let path = format!("/documents/{}?format=csv", made["id"].as_str().unwrap());
+        request(&stage.service, "GET", &path, None).body
+    };
+    assert_eq!(read("locale=de_DE"), "Tag,Preis\n2026-02-14,1234.5\n");
+    assert_eq!(read("separator=,"), "Tag;Preis,\n14.02.2026;1.234,50\n");
+    let listed =
+        || request(&stage.service, "GET", "/documents", None).json()["documents"].as_array().unwrap().len();
+    assert_eq!(listed(), 2);
+    for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "cannot be read")] {
+        let (status, _, body) = exchange(&stage.service, "POST", "/files", file);
+        assert!(status == 400 && String::from_utf8_lossy(&body).contains(reason), "{status} {reason}");
+    }
+    assert_eq!(listed(), 2);
+}
+
+#[test]
+fn a_file_that_takes_too_long_ends_only_the_process_that_reads_it() {
+    let program = Program { path: binary::ours(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
+    let read = |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &Options::default(), 5);
+    assert!(read(10).is_ok());
+    assert_eq!(read(SHEET_CELLS_MAX), Err(FileError::Limit));
+}

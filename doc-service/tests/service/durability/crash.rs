@@ -1,0 +1,184 @@
+//! Kills every process in the middle of typing and starts it again. No edit that was reported as *saved* may
+//! be lost.
+//!
+//! The oracle is on the client's side. Typists write words that occur only once, and remember the words that
+//! the service reported as saved. When all processes are killed, the typists end too. So nobody can send
+//! again an edit that the cluster lost, before the document is read.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::thread::{self, JoinHandle};
+
+use rustidocs_document::TextDocument;
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::{Cluster, Service, cases, wait};
+use rustidocs_runtime::time::{Duration, Instant, now_ms};
+use shared::protocol::{Message, StateVector};
+
+use crate::support::blocking::{Gone, Socket};
+
+/// Number of rounds, every day and in a deep run. Each one kills every process.
+const ROUNDS: (usize, usize) = (4, 20);
+/// Number of typists in the document.
+const TYPISTS: u64 = 3;
+/// Number of words that must be saved before the processes are killed, so that the kill happens during
+/// typing.
+const SAVED_MIN: usize = 60;
+/// Time for which a typist waits for messages between two words.
+const BETWEEN_WORDS: Duration = Duration::from_millis(3);
+/// Number of words after which a typist only listens. It limits a round on any machine.
+const WORDS_MAX: usize = 3_000;
+const DOCUMENT: &str = "minutes";
+
+#[test]
+fn nothing_saved_is_gone_when_every_process_is_killed_in_the_middle_of_typing() {
+    let seed = random_u64();
+    println!("seed {seed}");
+    let mut rng = Rng::from_seed(seed);
+    let mut cluster = Cluster::ours(3, 0);
+    let mut service = Service::start_on(&cluster.url(), cluster.folder().path(), &[]);
+    let mut must_be_there: Vec<String> = Vec::new();
+    let rounds = cases(ROUNDS.0, ROUNDS.1);
+    for round in 0..rounds {
+        let saved = Arc::new(AtomicUsize::new(0));
+        let typists: Vec<Typing> = (0..TYPISTS)
+            .map(|typist| {
+                Typing::start(service.address(), format!("{round}.{typist}"), rng.next_u64(), saved.clone())
+            })
+            .collect();
+        let goal = SAVED_MIN + rng.below(SAVED_MIN as u64) as usize;
+        wait::until("typists are told saved", || saved.load(Ordering::Relaxed) >= goal);
+
+        let mut victims = [0, 1, 2, 3];
+        for last in (1..victims.len()).rev() {
+            victims.swap(last, rng.below(last as u64 + 1) as usize);
+        }
+        for victim in victims {
+            if victim == 3 { service.kill() } else { cluster.node_mut(victim).kill() }
+        }
+        for typing in typists {
+            must_be_there.extend(typing.stop());
+        }
+
+        for node in 0..3 {
+            cluster.node_mut(node).start();
+        }
+        cluster.wait_ok();
+        service.start();
+        let text = wait::until_some("the document is read", || {
+            let answer = service.get(&format!("/documents/{DOCUMENT}?format=text"))?;
+            answer.starts_with("HTTP/1.1 200").then_some(answer)
+        });
+        let lost: Vec<&String> = must_be_there.iter().filter(|word| !text.contains(word.as_str())).collect();
+        assert!(
+            lost.is_empty(),
+            "round {round}, seed {seed}: {} of {} saved words are gone: {lost:?}",
+            lost.len(),
+            must_be_there.len()
+        );
+    }
+    println!("{} saved words survived {rounds} rounds", must_be_there.len());
+}
+
+/// A typist on its own thread.
+struct Typing {
+    stop: Arc<AtomicBool>,
+    thread: JoinHandle<Vec<String>>,
+}
+
+impl Typing {
+    fn start(server: String, name: String, seed: u64, saved: Arc<AtomicUsize>) -> Typing {
+        let stop = Arc::new(AtomicBool::new(false));
+        let stopped = stop.clone();
+        let thread = thread::spawn(move || Typist::new(&server, name, seed).run(&stopped, &saved));
+        Typing { stop, thread }
+    }
+
+    /// Stops the typist. Returns the words that were reported as saved.
+    fn stop(self) -> Vec<String> {
+        self.stop.store(true, Ordering::Relaxed);
+        self.thread.join().expect("a typist")
+    }
+}
+
+struct Typist {
+    name: String,
+    rng: Rng,
+    socket: Socket,
+    document: TextDocument,
+    /// Words in the order in which they were sent. Each word is one edit.
+    typed: Vec<String>,
+    /// Number of saved words.
+    saved: usize,
+}
+
+impl Typist {
+    fn new(server: &str, name: String, seed: u64) -> Typist {
+        // On a busy machine a handshake may take longer than the socket waits.
+        let socket =
+            wait::until_some("the service listens", || Socket::open(server, DOCUMENT, BETWEEN_WORDS).ok());
+        let mut rng = Rng::from_seed(seed);
+        let client = rng.next_u64() >> 32;
+        let document = TextDocument::new(client).expect("a document");
+        Typist { name, rng, socket, document, typed: Vec::new(), saved: 0 }
+    }
+
+    /// Types until it is stopped or the service is gone. Returns the saved words.
+    fn run(mut self, stop: &AtomicBool, told: &AtomicUsize) -> Vec<String> {
+        let (mut alive, mut counted) = (true, 0);
+        let deadline = Instant::now() + wait::TIMEOUT;
+        while alive && !stop.load(Ordering::Relaxed) && Instant::now() < deadline {
+            alive = self.listen() && self.type_word();
+            told.fetch_add(self.saved - counted, Ordering::Relaxed);
+            counted = self.saved;
+        }
+        // Messages that were sent before the kill may still report saved words.
+        while alive && self.listen() {}
+        self.typed.truncate(self.saved);
+        self.typed
+    }
+
+    /// Inserts a word between others. Returns false if the service is gone.
+    fn type_word(&mut self) -> bool {
+        if self.typed.len() >= WORDS_MAX {
+            return true;
+        }
+        let word = format!("<{}.{}>", self.name, self.typed.len());
+        // The word goes between two others, because a word that was split could not be found again.
+        let text = self.document.visible().to_string();
+        let ends: Vec<usize> = std::iter::once(0)
+            .chain(text.chars().enumerate().filter(|(_, letter)| *letter == '>').map(|(at, _)| at + 1))
+            .collect();
+        let at = ends[self.rng.below(ends.len() as u64) as usize];
+        let update =
+            self.document.splice(at, 0, &word, now_ms()).expect("a sound document").expect("an edit");
+        self.typed.push(word);
+        self.socket.send(&Message::Update(&update)).is_ok()
+    }
+
+    /// Reads messages until there is a pause. Returns false if the service is gone.
+    fn listen(&mut self) -> bool {
+        loop {
+            let frame = match self.socket.read() {
+                Ok(Some(frame)) => frame,
+                Ok(None) => return true,
+                Err(Gone) => return false,
+            };
+            match Message::decode(&frame).expect("a message of the service") {
+                Message::SyncStep2(update) | Message::Update(update) => {
+                    let (_, applied) = self.document.apply(&[update]);
+                    assert!(applied.iter().all(Result::is_ok), "the service sent a bad update: {applied:?}");
+                }
+                Message::SyncStep1(known) => {
+                    let known = StateVector::decode(known).expect("a state vector");
+                    let update = self.document.document().encode_since(&known).expect("a sound document");
+                    if self.socket.send(&Message::SyncStep2(&update)).is_err() {
+                        return false;
+                    }
+                }
+                Message::Saved { edits, .. } => self.saved = edits as usize,
+                _ => {}
+            }
+        }
+    }
+}

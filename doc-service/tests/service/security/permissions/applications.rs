@@ -1,0 +1,132 @@
+//! Tests the tokens that applications and identity providers sign.
+
+use std::process::Command;
+
+use rustidocs_runtime::testing::{Cluster, Service};
+use serde_json::{Value, json};
+
+use super::{ask, stage};
+use crate::support::stage::service_on;
+use crate::support::tokens::{by_secret, forged, token};
+use crate::support::yjs::Yjs;
+
+/// Returns the role of a token in a document, or the words of the refusal.
+fn role(service: &Service, token: &str, document: &str) -> String {
+    let answer = ask(service, token, "GET", &format!("/access?document={document}"), None);
+    if answer.status == 200 { answer.json()["role"].as_str().unwrap().to_owned() } else { answer.error() }
+}
+
+fn text(issuer: &mut Yjs, op: &str, request: Value) -> String {
+    issuer.ask(op, request).as_str().unwrap().to_owned()
+}
+
+#[test]
+fn a_token_opens_its_list_its_prefixes_and_their_subdocuments() {
+    let (stage, options) = stage();
+    let service = &stage.service;
+    let admin = token(json!({ "everything": true, "role": "admin" }));
+    let create = |token: &str, body| ask(service, token, "POST", "/documents", Some(body)).status;
+    assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes", "workspace": "team" })), 201);
+    assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes/subdocuments/7" })), 201);
+    let link = ask(service, &admin, "POST", "/links/notes", Some(json!({ "role": "write" }))).json();
+    let (_, link) = link["address"].as_str().unwrap().split_once('#').unwrap();
+    let list = token(json!({ "documents": ["notes", "project/*"], "role": "write" }));
+    let one = token(json!({ "document": "notes", "role": "write" }));
+    let [team, default] =
+        ["team", "default"].map(|name| token(json!({ "workspace": name, "role": "write" })));
+    let printed = Command::new(env!("CARGO_BIN_EXE_rustidocs-server"))
+        .args("token --role write --documents notes --documents project/* --secret-file".split(' '))
+        .arg(&options[1])
+        .output();
+    let printed = String::from_utf8(printed.unwrap().stdout).unwrap();
+    for (token, opened, refused) in [
+        (&*list, "notes project/a project/a/b notes/subdocuments/7", "plan project projects/a notes/7"),
+        (printed.trim(), "notes project/a", "plan"),
+        (&one, "notes notes/subdocuments/7", "notes/7 plan/subdocuments/notes"),
+        (&team, "notes notes/subdocuments/7 notes/subdocuments/8", "plan/subdocuments/7"),
+        (&default, "", "notes notes/subdocuments/7"),
+        (link, "notes", "notes/subdocuments/7"),
+    ] {
+        for document in opened.split_whitespace() {
+            assert_eq!(role(service, token, document), "write", "{document} by {token}");
+        }
+        for document in refused.split_whitespace() {
+            assert!(role(service, token, document).contains("not for this"), "{document} by {token}");
+        }
+    }
+    assert_eq!(create(&list, json!({ "kind": "text", "id": "project/new" })), 201);
+    assert_eq!(create(&list, json!({ "kind": "text", "id": "plan" })), 403);
+    assert_eq!(create(&list, json!({ "kind": "text", "id": "project/b", "workspace": "team" })), 403);
+    assert_eq!(create(&list, json!({ "kind": "text" })), 403);
+    assert_eq!(ask(service, &list, "GET", "/documents", None).status, 403);
+}
+
+#[test]
+fn a_public_key_checks_its_own_algorithm_only() {
+    let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
+    let claims = json!({ "document": "notes", "role": "read" });
+    for alg in ["RS256", "ES256"] {
+        let pem = text(&mut issuer, "add", json!({ "kid": "ours", "alg": alg }));
+        issuer.ask("add", json!({ "kid": "other", "alg": alg }));
+        let file = cluster.folder().path().join(alg);
+        std::fs::write(&file, &pem).unwrap();
+        let service = service_on(&cluster, &["--public-key", file.to_str().unwrap()]);
+        let mut sign =
+            |kid, head| text(&mut issuer, "sign", json!({ "kid": kid, "head": head, "claims": claims }));
+        for (token, words) in [
+            (sign("ours", json!({})), "read"),
+            (sign("other", json!({})), "the signature of the token is wrong"),
+            (sign("ours", json!({ "alg": "EdDSA" })), "not signed with a key"),
+            (forged(json!({ "alg": "HS256" }), claims.clone(), by_secret(&pem)), "not signed with a key"),
+        ] {
+            let answer = role(&service, &token, "notes");
+            assert!(answer.contains(words), "{alg}, {words}: {answer}");
+        }
+    }
+}
+
+#[test]
+fn published_keys_open_only_what_is_meant_for_this_service() {
+    let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
+    let keys = [("r", "RS256"), ("e", "ES256"), ("e2", "ES256"), ("d", "EdDSA")];
+    let [pem, ..] = keys.map(|(kid, alg)| text(&mut issuer, "add", json!({ "kid": kid, "alg": alg })));
+    let url = text(&mut issuer, "url", json!({}));
+    let plain = service_on(&cluster, &["--jwks", &url]);
+    let strict = service_on(&cluster, &["--jwks", &url, "--jwks-audience", "docs", "--jwks-issuer", "shop"]);
+    let claims = |mut claims: Value| {
+        (claims["document"], claims["role"]) = (json!("notes"), json!("read"));
+        claims
+    };
+    let ours = || json!({ "aud": "rustidocs" });
+    for (service, kid, head, more, words) in [
+        (&plain, "r", json!({}), ours(), "read"),
+        (&plain, "e", json!({}), ours(), "read"),
+        (&plain, "e2", json!({}), ours(), "read"),
+        (&plain, "d", json!({}), json!({ "aud": ["mail", "rustidocs"] }), "read"),
+        (&plain, "e", json!({ "kid": "e2" }), ours(), "the signature of the token is wrong"),
+        (&plain, "r", json!({}), json!({}), "aud does not name"),
+        (&plain, "r", json!({}), json!({ "aud": [] }), "aud does not name"),
+        (&plain, "r", json!({}), json!({ "aud": "mail" }), "aud does not name"),
+        (&strict, "r", json!({}), json!({ "aud": "docs", "iss": "shop" }), "read"),
+        (&strict, "r", json!({}), json!({ "aud": "rustidocs", "iss": "shop" }), "aud does not name"),
+        (&strict, "r", json!({}), json!({ "aud": "docs", "iss": "other" }), "iss is not"),
+        (&strict, "r", json!({}), json!({ "aud": "docs" }), "iss is not"),
+    ] {
+        let request = json!({ "kid": kid, "head": head, "claims": claims(more) });
+        let answer = role(service, &text(&mut issuer, "sign", request.clone()), "notes");
+        assert!(answer.contains(words), "{request}: {answer}");
+    }
+    let confused = forged(json!({ "alg": "HS256", "kid": "r" }), claims(ours()), by_secret(&pem));
+    assert!(role(&plain, &confused, "notes").contains("not signed with a key"));
+    assert!(role(&plain, "", "notes").contains("token"), "with a JWKS, everybody needs a token");
+    assert_eq!(issuer.ask("fetches", json!({})), 2, "one for each service");
+
+    let mislabelled = json!({ "kid": "e", "head": { "kid": "r" }, "claims": claims(ours()) });
+    assert!(
+        role(&strict, &text(&mut issuer, "sign", mislabelled), "notes").contains("not signed with a key")
+    );
+    // The first token of a new key works.
+    issuer.ask("add", json!({ "kid": "new", "alg": "ES256" }));
+    let fresh = text(&mut issuer, "sign", json!({ "kid": "new", "claims": claims(ours()) }));
+    assert_eq!(role(&plain, &fresh, "notes"), "read");
+}

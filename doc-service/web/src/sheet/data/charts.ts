@@ -1,0 +1,406 @@
+// Charts over the grid. The service draws them. A mouse or the keyboard moves, resizes and changes them.
+
+import { messages } from '../../messages'
+import { openDialog } from '../../ui/dialog'
+import { h, say, setAttribute } from '../../ui/dom'
+import { type MenuItem, menuButton, openMenu } from '../../ui/menu'
+import type { Axis } from '../grid/axis'
+import { type Grid, HEAD } from '../grid/grid'
+import type { Model } from '../model'
+import { cellNamed, rangeName } from '../names'
+import type { ChartKind, DataLayout, ShownChart } from '../protocol'
+import type { At, ChartChange, Command } from '../sync/requests'
+
+/** Shortest way of the mouse that moves a chart, pixels. */
+const DRAG_MIN = 4
+
+/** Smallest and largest width and height, and the step of an arrow key, pixels. */
+const SIZE_MIN = 160
+const SIZE_MAX = 2_000
+const SIZE_STEP = 20
+
+const WAYS: Record<string, At> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
+
+/** True for a picture and a text box. They draw no cells, and may be small. */
+const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
+const leastOf = ({ chart }: Drawn): number => (isBare(chart.kind) ? 8 : SIZE_MIN)
+
+interface Handlers {
+  /** Sends a command. Returns false if that is not possible. */
+  act: (command: Command) => boolean
+  /** The person has left the cells. */
+  entered: () => void
+}
+
+interface Drawn {
+  chart: ShownChart
+  element: HTMLElement
+  picture: HTMLImageElement
+  problem: HTMLElement
+}
+
+/** True while the person wants a dark page. */
+export const darkness = matchMedia('(prefers-color-scheme: dark)')
+
+/** The charts of the shown sheet. */
+export class Charts {
+  readonly element = h('div', { class: 'grid-charts' })
+  private readonly drawn = new Map<string, Drawn>()
+  /** The charts as the service knows them. */
+  private told: ShownChart[] = []
+  private canWrite = false
+  /** True until a chart that the person has inserted is here. */
+  private awaitsNew = false
+  /** The chart that follows the mouse now. */
+  private held: string | null = null
+
+  constructor(
+    private readonly grid: Grid,
+    private readonly model: Model,
+    private readonly on: Handlers,
+  ) {
+    grid.sheet.append(this.element)
+  }
+
+  setCanWrite(canWrite: boolean): void {
+    this.canWrite = canWrite
+    this.element.classList.toggle('is-fixed', !canWrite)
+  }
+
+  /** Shows these charts. Those without a picture keep theirs. */
+  take(charts: ShownChart[]): void {
+    this.told = charts
+    const ids = new Set(charts.map(({ id }) => id))
+    for (const [id, { element, picture }] of this.drawn) {
+      if (ids.has(id)) continue
+      const hadFocus = element.contains(document.activeElement)
+      URL.revokeObjectURL(picture.src)
+      element.remove()
+      this.drawn.delete(id)
+      if (hadFocus) this.grid.focus()
+    }
+    for (const chart of charts) {
+      const known = this.drawn.get(chart.id)
+      const drawn = known ?? this.make(chart)
+      drawn.chart = chart
+      this.show(drawn)
+      if (known !== undefined) continue
+      this.drawn.set(chart.id, drawn)
+      this.element.append(drawn.element)
+      if (!this.awaitsNew) continue
+      this.awaitsNew = false
+      this.place()
+      drawn.element.focus()
+      drawn.element.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+    }
+    this.place()
+  }
+
+  /** Takes back what the service has refused. */
+  reset(): void {
+    this.awaitsNew = false
+    this.take(this.told)
+  }
+
+  /** Puts the charts to their cells. They scroll with the sheet, below headers and frozen lines. */
+  place(): void {
+    if (this.drawn.size === 0) return
+    const {
+      element: { scrollLeft, scrollTop },
+      side,
+      fixed,
+    } = this.grid
+    const above = scrollTop > 0 ? scrollTop + HEAD + fixed.height : 0
+    const before = scrollLeft > 0 ? scrollLeft + side + fixed.width : 0
+    // Charts may reach beyond the last cells.
+    this.element.style.clipPath = `inset(${above}px -${SIZE_MAX}px -${SIZE_MAX}px ${before}px)`
+    for (const [
+      id,
+      {
+        chart: {
+          at: [row, col],
+          size: [width, height],
+          offset: [across, down],
+        },
+        element,
+      },
+    ] of this.drawn) {
+      if (id === this.held) continue
+      const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
+      element.style.transform = `translate(${left + across}px, ${top + down}px)`
+      element.style.width = `${width}px`
+      element.style.height = `${height}px`
+    }
+  }
+
+  /** Entries for the menu of the cells. */
+  items(): MenuItem[] {
+    const [first] = this.drawn.values()
+    return [
+      ...(this.canWrite ? [{ label: messages.chart.insert, run: () => this.insert() }] : []),
+      ...(first === undefined ? [] : [{ label: messages.chart.go, run: () => first.element.focus() }]),
+    ]
+  }
+
+  /** Inserts a chart of the selected cells. */
+  insert(): void {
+    const { model } = this
+    this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: model.view.sheet, range: model.range(), more: model.moreRanges() })
+  }
+
+  private make(chart: ShownChart): Drawn {
+    const { id } = chart
+    const picture = h('img', { alt: '', draggable: 'false' })
+    const problem = h('p', { class: 'quiet' })
+    const corner = h('div', { class: 'chart-corner', onpointerdown: event => this.drag(id, event, true) })
+    const more = menuButton(messages.chart.actions, () => this.actions(id))
+    const element = h(
+      'div',
+      {
+        class: 'grid-chart',
+        role: 'group',
+        tabindex: 0,
+        onfocusin: () => {
+          this.on.entered()
+          // A cell that was being edited has taken the focus back.
+          if (!element.contains(document.activeElement)) element.focus({ preventScroll: true })
+        },
+        onpointerdown: event => {
+          event.stopPropagation()
+          if (!more.contains(event.target as Node)) this.drag(id, event, false)
+        },
+        onclick: event => event.stopPropagation(),
+        ondblclick: event => {
+          event.stopPropagation()
+          this.edit(id)
+        },
+        oncontextmenu: event => {
+          event.preventDefault()
+          event.stopPropagation()
+          this.openMenu(id, event.clientX, event.clientY)
+        },
+        onkeydown: event => this.pressed(id, event),
+      },
+      picture,
+      problem,
+      more,
+      corner,
+    )
+    return { chart, element, picture, problem }
+  }
+
+  private show({ chart, element, picture, problem }: Drawn): void {
+    const { kind, caption, series, svg } = chart
+    const name = messages.chart.kinds[kind]
+    element.classList.toggle('is-bare', isBare(kind))
+    setAttribute(element, 'aria-label', isBare(kind) ? `${name} ${caption}` : messages.chart.described(caption, name, series))
+    if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
+    const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
+    say(problem, [chart.title, reason].filter(Boolean).join(': '))
+    problem.hidden = reason === ''
+    picture.hidden = reason !== ''
+    if (svg === undefined) return
+    const before = picture.src
+    picture.onload = () => URL.revokeObjectURL(before)
+    picture.src = URL.createObjectURL(new Blob([svg], { type: 'image/svg+xml' }))
+  }
+
+  private actions(id: string): MenuItem[] {
+    if (!this.canWrite) return []
+    return [
+      { label: messages.chart.edit, run: () => this.edit(id) },
+      { label: messages.chart.remove, isDangerous: true, run: () => this.remove(id) },
+    ]
+  }
+
+  private openMenu(id: string, x: number, y: number): void {
+    const items = this.actions(id)
+    const focus = (): void => this.drawn.get(id)?.element.focus()
+    if (items.length > 0) openMenu(messages.chart.actions, items, { left: x, right: x, top: y, bottom: y }, { focus })
+  }
+
+  private remove(id: string): void {
+    this.on.act({ do: 'delete_chart', sheet: this.model.view.sheet, chart: id })
+  }
+
+  private change(id: string, change: ChartChange): void {
+    const drawn = this.drawn.get(id)
+    if (drawn === undefined || Object.keys(change).length === 0) return
+    this.on.act({ do: 'change_chart', sheet: this.model.view.sheet, chart: id, ...change })
+  }
+
+  /** Moves a chart to a cell. It is there at once. */
+  private move(id: string, to: At): void {
+    const drawn = this.drawn.get(id)
+    if (drawn === undefined) return
+    const { rows, cols } = this.model
+    const at: At = [Math.min(Math.max(0, to[0]), rows.count - 1), Math.min(Math.max(0, to[1]), cols.count - 1)]
+    if (String(at) !== String(drawn.chart.at)) this.change(id, { at: this.model.name(at) })
+    drawn.chart = { ...drawn.chart, at, offset: String(at) === String(drawn.chart.at) ? drawn.chart.offset : [0, 0] }
+    this.place()
+  }
+
+  private resize(id: string, width: number, height: number): void {
+    const drawn = this.drawn.get(id)
+    if (drawn === undefined) return
+    const size = [width, height].map(pixels => Math.round(Math.min(SIZE_MAX, Math.max(leastOf(drawn), pixels)))) as [
+      number,
+      number,
+    ]
+    if (String(size) !== String(drawn.chart.size)) this.change(id, { size })
+    drawn.chart = { ...drawn.chart, size }
+    this.place()
+  }
+
+  /** Lets a chart, or its lower right corner, follow the mouse. */
+  private drag(id: string, start: PointerEvent, isCorner: boolean): void {
+    start.stopPropagation()
+    const drawn = this.drawn.get(id)
+    if (drawn === undefined || start.button !== 0) return
+    drawn.element.focus({ preventScroll: true })
+    if (!this.canWrite || (start.pointerType === 'touch' && !isCorner)) return
+    start.preventDefault()
+    const {
+      element,
+      chart: {
+        at: [row, col],
+        size: [width, height],
+      },
+    } = drawn
+    const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
+    const [across, down] = drawn.chart.offset
+    const way = (event: PointerEvent): At => [event.clientX - start.clientX, event.clientY - start.clientY]
+    const move = (event: PointerEvent): void => {
+      const [x, y] = way(event)
+      if (this.held === null && Math.abs(x) + Math.abs(y) < DRAG_MIN) return
+      this.held = id
+      if (isCorner) {
+        element.style.width = `${Math.max(leastOf(drawn), width + x)}px`
+        element.style.height = `${Math.max(leastOf(drawn), height + y)}px`
+      } else element.style.transform = `translate(${left + across + x}px, ${top + down + y}px)`
+    }
+    const stop = (event: PointerEvent): void => {
+      removeEventListener('pointermove', move)
+      removeEventListener('pointerup', stop)
+      removeEventListener('pointercancel', stop)
+      const isDone = this.held === id && event.type === 'pointerup'
+      this.held = null
+      if (!isDone) return this.place()
+      const [x, y] = way(event)
+      if (isCorner) return this.resize(id, width + x, height + y)
+      const { rows, cols } = this.model
+      this.move(id, [nearest(rows, rows.offset(row) + down + y), nearest(cols, cols.offset(col) + across + x)])
+    }
+    addEventListener('pointermove', move)
+    addEventListener('pointerup', stop)
+    addEventListener('pointercancel', stop)
+  }
+
+  private pressed(id: string, event: KeyboardEvent): void {
+    const { key, shiftKey, ctrlKey, metaKey } = event
+    // These shortcuts are for the whole sheet.
+    if ((ctrlKey || metaKey) && /^[fgpyz]$/i.test(key)) return
+    event.stopPropagation()
+    const drawn = this.drawn.get(id)
+    if (drawn === undefined || event.target !== drawn.element) return
+    const {
+      chart: {
+        at: [row, col],
+        size: [width, height],
+      },
+      element,
+    } = drawn
+    const way = WAYS[key]
+    if (key === 'Escape') this.grid.focus()
+    else if (!this.canWrite) return
+    else if (way !== undefined && shiftKey) this.resize(id, width + way[1] * SIZE_STEP, height + way[0] * SIZE_STEP)
+    else if (way !== undefined) {
+      const { rows, cols } = this.model
+      this.move(id, [
+        way[0] === 0 ? row : rows.next(row, way[0] as 1 | -1),
+        way[1] === 0 ? col : cols.next(col, way[1] as 1 | -1),
+      ])
+      element.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+    } else if (key === 'Enter' || key === 'F2') this.edit(id)
+    else if (key === 'Delete' || key === 'Backspace') this.remove(id)
+    else if (key === 'ContextMenu' || (key === 'F10' && shiftKey)) {
+      const { left, top } = element.getBoundingClientRect()
+      this.openMenu(id, left + 12, top + 12)
+    } else return
+    event.preventDefault()
+  }
+
+  /** Asks for kind, title and cells. Only what is changed is sent. */
+  private edit(id: string): void {
+    const chart = this.drawn.get(id)?.chart
+    if (chart === undefined || !this.canWrite) return
+    if (isBare(chart.kind)) {
+      const words = h('textarea', { rows: 6, autofocus: true }, chart.title)
+      const run = async (): Promise<void> => this.change(id, { title: words.value })
+      openDialog(messages.chart.kinds[chart.kind], [h('label', { class: 'field' }, messages.chart.title, words)], {
+        label: messages.grid.apply,
+        run,
+      })
+      return
+    }
+    const text = (label: string, value: string): [HTMLElement, HTMLInputElement] => {
+      const input = h('input', { type: 'text', value, autocomplete: 'off', maxlength: 200 })
+      return [h('label', { class: 'field' }, label, input), input]
+    }
+    const check = (label: string, isOn: boolean): [HTMLElement, HTMLInputElement] => {
+      const input = h('input', { type: 'checkbox', checked: isOn })
+      return [h('label', { class: 'check' }, input, label), input]
+    }
+    const kinds = Object.entries(messages.chart.kinds)
+      .filter(([kind]) => !isBare(kind))
+      .map(([kind, label]) => h('option', { value: kind, selected: kind === chart.kind }, label))
+    const kind = h('select', { autofocus: true }, ...kinds)
+    const cells = chart.range === undefined ? '' : rangeName(chart.range)
+    const [titleField, title] = text(messages.chart.title, chart.title)
+    const [cellsField, range] = text(messages.chart.cells, cells)
+    const [rowField, row] = check(messages.chart.headerRow, chart.layout.header_row)
+    const [colField, col] = check(messages.chart.headerCol, chart.layout.header_col)
+    const [seriesField, series] = check(messages.chart.seriesInRows, chart.layout.series_in_rows)
+    const [stackedField, stacked] = check(messages.chart.stacked, chart.stacking !== 'none')
+    const run = async (): Promise<void> => {
+      const change: ChartChange = {}
+      if (stacked.checked !== (chart.stacking !== 'none')) change.stacking = stacked.checked ? 'stacked' : 'none'
+      const layout: DataLayout = { header_row: row.checked, header_col: col.checked, series_in_rows: series.checked }
+      if (kind.value !== chart.kind) change.kind = kind.value as ChartKind
+      if (title.value.trim() !== chart.title) change.title = title.value.trim()
+      if (range.value.trim() !== cells) change.range = this.range(range.value)
+      if (JSON.stringify(layout) !== JSON.stringify(chart.layout)) change.layout = layout
+      this.change(id, change)
+    }
+    const dialog = openDialog(
+      messages.chart.edit,
+      [
+        h('label', { class: 'field' }, messages.chart.kind, kind),
+        titleField,
+        cellsField,
+        rowField,
+        colField,
+        seriesField,
+        stackedField,
+      ],
+      { label: messages.grid.apply, run },
+    )
+    dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())
+  }
+
+  /** The cells with an address such as `A1:C9`. */
+  private range(address: string): NonNullable<ChartChange['range']> {
+    const corners = address.split(':').map(cellNamed)
+    const [one, other = one] = corners
+    const { rows, cols } = this.model
+    const fits = (at: At | null | undefined): at is At => at != null && at[0] < rows.count && at[1] < cols.count
+    if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(messages.chart.noCells(address))
+    return [this.model.name(one), this.model.name(other)]
+  }
+}
+
+/** The line whose start is nearest. */
+function nearest(axis: Axis, pixels: number): number {
+  const line = axis.lineAt(pixels)
+  return pixels - axis.offset(line) > axis.size(line) / 2 ? axis.next(line, 1) : line
+}

@@ -1,0 +1,74 @@
+// Marks the cells of threads.
+
+import { review, type Subject } from '../../comments/subject'
+import type { Anchor, Place, Thread } from '../../comments/thread'
+import { h } from '../../ui/dom'
+import type { Grid } from '../grid/grid'
+import type { Model } from '../model'
+import { cellName } from '../names'
+import type { At } from '../sync/requests'
+
+/** Most characters of a cell that are quoted, as in the window. */
+const QUOTE_CHARS_MAX = 200
+
+/** A sheet, as the panel of comments needs it. */
+export class CommentedCells implements Subject {
+  private readonly marks = h('div', { class: 'grid-marks note-marks', 'aria-hidden': 'true' })
+  private threads: Thread[] = []
+
+  /** `go` selects the cell with an address. */
+  constructor(
+    private readonly grid: Grid,
+    private readonly model: Model,
+    private readonly go: (address: string) => void,
+  ) {
+    grid.sheet.append(this.marks)
+    review.subject = this
+  }
+
+  selected(): Anchor | undefined {
+    const { model } = this
+    const [row, col] = model.known?.cell ?? model.name(model.selection.active)
+    if (typeof row !== 'string' || typeof col !== 'string') return undefined
+    return { cell: { sheet: model.view.sheet, row, col, quote: [...(model.typed([]) ?? '')].slice(0, QUOTE_CHARS_MAX).join('') } }
+  }
+
+  mark(threads: Thread[]): Array<Place | undefined> {
+    this.threads = threads
+    this.draw()
+    return threads.map(thread => {
+      const at = this.position(thread)
+      // The service has not told of a new thread yet.
+      return thread.place ?? (at !== null ? { cell: cellName(at) } : thread.comments[0]?.time === 0 ? {} : undefined)
+    })
+  }
+
+  atCaret(): string | undefined {
+    return this.threads.find(thread => String(this.position(thread)) === String(this.model.selection.active))?.id
+  }
+
+  reveal(thread: Thread): void {
+    const at = this.position(thread)
+    const address = at === null ? thread.place?.cell : cellName(at)
+    if (address !== undefined) this.go(address)
+  }
+
+  /** Follows the grid. */
+  draw(): void {
+    const marks = this.threads.flatMap(thread => {
+      const at = this.position(thread)
+      if (at === null) return []
+      const box = this.grid.cellBox(at)
+      if (box.width <= 0 || box.height <= 0 || this.grid.covers(at, box)) return []
+      const mark = h('div', { class: 'comment-mark' })
+      mark.style.transform = `translate(${box.left}px, ${box.top}px)`
+      return [mark]
+    })
+    if (marks.length + this.marks.childElementCount > 0) this.marks.replaceChildren(...marks)
+  }
+
+  /** Returns the position of a thread's cell, if the page knows that part of the sheet. */
+  private position({ anchor: { cell } }: Thread): At | null {
+    return cell?.sheet === this.model.view.sheet ? this.model.position([cell.row, cell.col]) : null
+  }
+}

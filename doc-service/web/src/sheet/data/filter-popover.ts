@@ -1,0 +1,127 @@
+// The popover in which people choose what a column of a filter shows.
+
+import { messages } from '../../messages'
+import { h } from '../../ui/dom'
+import type { FilterChoices, TypedCondition } from '../protocol'
+
+/** Kinds of conditions, in the order in which they are offered. */
+const KINDS = ['chosen', 'contains', 'greater', 'less', 'between', 'empty', 'filled'] as const
+
+/** Distance from the edge of the screen, pixels. */
+const EDGE = 8
+
+/** Opens the popover below a cell. `done` gets the condition, and true if it is for everybody. */
+export function openFilter(
+  at: { left: number; bottom: number },
+  { values, more, condition, own }: FilterChoices,
+  canShare: boolean,
+  closed: () => void,
+  done: (condition: TypedCondition | null, everybody: boolean) => void,
+): void {
+  const { tables } = messages
+  const now: Record<string, unknown> = typeof condition === 'string' ? { [condition]: true } : { ...condition }
+  const kind = h(
+    'select',
+    { 'aria-label': tables.condition, onchange: () => show() },
+    ...KINDS.map(name => h('option', { selected: name in now }, tables.conditions[name])),
+  )
+  const limits = [now.contains ?? now.greater ?? now.less ?? now.between ?? ''].flat().map(String)
+  const hasComma = (1.5).toLocaleString(navigator.language).includes(',')
+  const input = (index: number): HTMLInputElement =>
+    h('input', {
+      type: 'text',
+      'aria-label': tables.limit,
+      autocomplete: 'off',
+      // The service sends numbers, and reads what people type.
+      value: 'contains' in now || !hasComma ? (limits[index] ?? '') : (limits[index] ?? '').replace('.', ','),
+    })
+  const inputs = [input(0), input(1)]
+  const boxes = values.map(([, , chosen]) => h('input', { type: 'checkbox', checked: chosen, onchange: () => mark() }))
+  const all = h('input', {
+    type: 'checkbox',
+    checked: !('values' in now),
+    onchange: () => {
+      boxes.forEach(box => {
+        box.checked = all.checked
+      })
+    },
+  })
+  // Some values are chosen, but not all.
+  const mark = (): void => {
+    all.indeterminate = all.checked && boxes.some(box => !box.checked)
+  }
+  mark()
+  const list = h(
+    'div',
+    { class: 'filter-values' },
+    h('label', { class: 'check' }, all, tables.allValues),
+    ...values.map(([, text], index) => h('label', { class: 'check' }, boxes[index]!, text === '' ? tables.emptyCell : text)),
+    more && h('p', { class: 'quiet' }, tables.moreValues),
+  )
+  const everybody = h('input', { type: 'checkbox', checked: !own && canShare, disabled: !canShare })
+  const show = (): void => {
+    const chosen = kind.selectedIndex
+    inputs[0]!.hidden = chosen < 1 || chosen > 4
+    inputs[1]!.hidden = chosen !== 4
+    list.hidden = chosen !== 0
+  }
+  const chosen = (): TypedCondition | null => {
+    const [first, second] = inputs.map(({ value }) => value.trim()) as [string, string]
+    const valuesWith = (isChecked: boolean): string[] =>
+      values.filter((_, index) => boxes[index]!.checked === isChecked).map(([value]) => value)
+    switch (KINDS[kind.selectedIndex]) {
+      case 'contains':
+        return first === '' ? null : { contains: first }
+      case 'greater':
+        return { greater: first }
+      case 'less':
+        return { less: first }
+      case 'between':
+        return { between: [first, second] }
+      case 'empty':
+        return 'empty'
+      case 'filled':
+        return 'filled'
+      // Values that come later are shown, unless the person began with none.
+      default:
+        return !all.checked ? { values: valuesWith(true) } : valuesWith(false).length === 0 ? null : { except: valuesWith(false) }
+    }
+  }
+  const close = (): void => {
+    removeEventListener('pointerdown', outside, true)
+    popover.remove()
+    closed()
+  }
+  const outside = (event: Event): void => {
+    if (!popover.contains(event.target as Node)) close()
+  }
+  const popover = h(
+    'form',
+    {
+      class: 'filter-popover',
+      role: 'dialog',
+      'aria-label': tables.condition,
+      onsubmit: event => {
+        event.preventDefault()
+        done(chosen(), everybody.checked)
+        close()
+      },
+      onkeydown: event => {
+        event.stopPropagation()
+        if (event.key === 'Escape') close()
+      },
+    },
+    kind,
+    ...inputs,
+    list,
+    h('label', { class: 'check' }, everybody, tables.forEverybody),
+    h('button', { class: 'primary' }, messages.grid.apply),
+  )
+  document.body.append(popover)
+  const size = popover.getBoundingClientRect()
+  popover.style.left = `${Math.max(EDGE, Math.min(at.left, innerWidth - size.width - EDGE))}px`
+  popover.style.top = `${Math.max(EDGE, Math.min(at.bottom + 2, innerHeight - size.height - EDGE))}px`
+  show()
+  kind.focus()
+  addEventListener('pointerdown', outside, true)
+}

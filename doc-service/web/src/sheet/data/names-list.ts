@@ -1,0 +1,98 @@
+// The names of cells: a new one, and the list in which people change and delete them.
+
+import { messages } from '../../messages'
+import { openDialog } from '../../ui/dialog'
+import { h } from '../../ui/dom'
+import { icon } from '../../ui/icons'
+import { cellNamed } from '../names'
+import type { ShownName } from '../protocol'
+
+interface Handlers {
+  go: (name: string) => void
+  /** Gives another formula to a name. An empty one deletes the name. */
+  define: (name: string, formula: string) => void
+}
+
+/** Longest formula of which the service sends the end too. */
+const LENGTH_MAX = 500
+
+/** True if a text in the name box is a new name for the selected cells, and not a place to go to. */
+export function isNewName(text: string, known: ShownName[]): boolean {
+  return (
+    /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(text) &&
+    !/^[a-z]{1,3}\d+$/i.test(text) &&
+    cellNamed(text) === null &&
+    !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
+  )
+}
+
+/** Opens the list. `selected` are the cells that it proposes for a new name. */
+export function openNames(names: ShownName[], selected: string, canWrite: boolean, on: Handlers): void {
+  const row = ({ name, formula }: ShownName): HTMLElement => {
+    const cells = h('input', {
+      type: 'text',
+      value: formula,
+      readonly: !canWrite || formula.length >= LENGTH_MAX,
+      'aria-label': messages.grid.cellsOf(name),
+      spellcheck: 'false',
+      // Enter would add the new name.
+      onkeydown: event => {
+        if (event.key !== 'Enter') return
+        event.preventDefault()
+        cells.blur()
+      },
+      onchange: () => {
+        if (cells.value.trim() !== '') on.define(name, cells.value)
+      },
+    })
+    const element = h(
+      'li',
+      {},
+      h(
+        'button',
+        {
+          type: 'button',
+          onclick: () => {
+            dialog.close()
+            on.go(name)
+          },
+        },
+        name,
+      ),
+      cells,
+      canWrite &&
+        h(
+          'button',
+          {
+            type: 'button',
+            class: 'plain',
+            'aria-label': messages.grid.deleteName(name),
+            title: messages.grid.deleteName(name),
+            onclick: () => {
+              on.define(name, '')
+              element.remove()
+            },
+          },
+          icon('trash'),
+        ),
+    )
+    return element
+  }
+  const name = h('input', { type: 'text', required: true, autocomplete: 'off', spellcheck: 'false' })
+  const formula = h('input', { type: 'text', required: true, value: `=${selected}`, spellcheck: 'false' })
+  const fields = [
+    h('label', { class: 'field' }, messages.grid.newName, name),
+    h('label', { class: 'field' }, messages.grid.standsFor, formula),
+  ]
+  const dialog = openDialog(
+    messages.grid.names,
+    [
+      h('p', { class: 'hint' }, messages.grid.namesHint),
+      names.length > 0 && h('ul', { class: 'cell-names' }, ...names.map(row)),
+      ...(canWrite ? fields : []),
+    ],
+    canWrite
+      ? { label: messages.grid.addName, dismiss: messages.close, run: async () => on.define(name.value.trim(), formula.value) }
+      : undefined,
+  )
+}

@@ -1,0 +1,253 @@
+// What people do with tables: sort, filter, continue cells, freeze, move and fit lines.
+
+import { messages } from '../../messages'
+import { h, isMac } from '../../ui/dom'
+import { type MenuItem, openMenu } from '../../ui/menu'
+import { lengthOf } from '../grid/cell'
+import type { Grid } from '../grid/grid'
+import type { LineHandlers } from '../grid/handles'
+import { Outline } from '../grid/outline'
+import { type Model, rectangle } from '../model'
+import type { Axis, Columns, FilterChoices, KeptFilter, ShownCell, TableOperation } from '../protocol'
+import type { At, Command, Question, Range, Update } from '../sync/requests'
+import { openFilter } from './filter-popover'
+import { askSort } from './sort-dialog'
+
+interface Handlers {
+  act: (command: Command) => boolean
+  ask: (question: Question) => void
+  canWrite: () => boolean
+  /** The menu at the active cell. */
+  menuAt: () => { left: number; right: number; top: number; bottom: number }
+}
+
+/** Space at both sides of a text in a column that fits it, pixels. */
+const FIT_SPACE = 16
+
+/** The tables of the shown sheet, with the bar that tells how many rows a filter shows. */
+export class Tables implements LineHandlers {
+  readonly bar = h('div', { class: 'filter-bar', role: 'status', hidden: true })
+  /** What the answer of the service is for. */
+  private columns: ((columns: Columns) => void) | null = null
+  private choices: ((choices: FilterChoices) => void) | null = null
+  private readonly outline: Outline
+  private kept: KeptFilter[] = []
+
+  constructor(
+    private readonly model: Model,
+    private readonly grid: Grid,
+    private readonly on: Handlers,
+  ) {
+    this.outline = new Outline(model, grid, (change, axis, range) => this.send({ what: 'outline', change, axis, range }))
+  }
+
+  /** Takes the answers of the service. */
+  take({ filter, own_filters: kept, columns, choices, longest }: Update): void {
+    this.kept = kept ?? this.kept
+    if (filter !== undefined) this.showBar()
+    if (columns !== undefined) this.columns?.(columns)
+    if (choices !== undefined) this.choices?.(choices)
+    if (columns !== undefined) this.columns = null
+    if (choices !== undefined) this.choices = null
+    if (longest === undefined) return
+    const widest = (cells: ShownCell[]): number =>
+      Math.max(0, ...cells.map(({ text = '', bold }) => lengthOf(text, bold === true, true) + FIT_SPACE))
+    this.send({ what: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], widest(cells)]) })
+  }
+
+  /** Tells a new connection of the person's own filters. Input must not wait for that, as the connection may fail again. */
+  restore(tell: Handlers['ask']): void {
+    for (const filter of this.kept) tell({ do: 'table', what: 'restore', ...filter })
+  }
+
+  /** Acts on a key. Returns false if it is not for lines. */
+  pressed(event: KeyboardEvent): boolean {
+    if (this.outline.pressed(event)) return true
+    const { key, altKey, shiftKey, ctrlKey, metaKey } = event
+    const {
+      filter,
+      selection: {
+        active: [row, col],
+      },
+    } = this.model
+    const isControl = ctrlKey || metaKey
+    const hasButton = filter !== null && filter.row === row && col >= filter.cols[0] && col <= filter.cols[1]
+    const alone = altKey && !isControl
+    // Only whole lines move. In a cell, the same keys open its list, and people also press them where there is none.
+    if (alone && (key === 'ArrowUp' || key === 'ArrowDown') && this.model.isWhole('rows')) this.step('rows', key === 'ArrowUp')
+    else if (alone && (key === 'ArrowLeft' || key === 'ArrowRight') && this.model.isWhole('cols'))
+      this.step('cols', key === 'ArrowLeft')
+    else if (alone && key === 'ArrowDown' && hasButton) this.filter(col)
+    else if (isControl && shiftKey && key.toLowerCase() === 'l') this.toggleFilter()
+    else return false
+    return true
+  }
+
+  /** The entries of the menu of cells. Who may only read can still filter. */
+  items(): MenuItem[] {
+    const { tables } = messages
+    const more = (label: string, items: () => MenuItem[]): MenuItem => ({
+      label: `${label}…`,
+      run: () => {
+        openMenu(label, items(), this.on.menuAt(), { focus: () => this.grid.focus() })
+      },
+    })
+    const filter: MenuItem = {
+      label: tables.filter,
+      keys: isMac ? '⇧⌘L' : `${messages.ctrl}+⇧+L`,
+      run: () => this.toggleFilter(),
+    }
+    if (!this.on.canWrite()) return [filter]
+    const entry = (label: string, run: () => void, keys?: string): MenuItem => ({
+      label,
+      run,
+      ...(keys === undefined ? {} : { keys }),
+    })
+    const alt = (arrow: string): string => `${isMac ? '⌥' : 'Alt+'}${arrow}`
+    return [
+      more(tables.sortAndFilter, () => [
+        entry(tables.sortUp, () => this.sort(false)),
+        entry(tables.sortDown, () => this.sort(true)),
+        entry(`${tables.sortBy}…`, () => this.askSort()),
+        filter,
+      ]),
+      more(tables.lines, () => [
+        entry(tables.insertBelow, () => this.lines('insert_after', 'rows')),
+        entry(tables.insertAfter, () => this.lines('insert_after', 'cols')),
+        entry(tables.moveUp, () => this.step('rows', true), alt('↑')),
+        entry(tables.moveDown, () => this.step('rows', false), alt('↓')),
+        entry(tables.moveLeft, () => this.step('cols', true), alt('←')),
+        entry(tables.moveRight, () => this.step('cols', false), alt('→')),
+        entry(tables.freezeRows, () => this.freeze('rows')),
+        entry(tables.freezeCols, () => this.freeze('cols')),
+        entry(tables.unfreeze, () => {
+          this.send({ what: 'freeze', axis: 'rows', count: 0 })
+          this.send({ what: 'freeze', axis: 'cols', count: 0 })
+        }),
+        entry(tables.fit, () => this.fit('cols', rectangle(this.model.selection).left, rectangle(this.model.selection).right)),
+      ]),
+      more(messages.outline.title, () => this.outline.items()),
+    ]
+  }
+
+  fill(into: [At, At], copies: boolean): void {
+    this.send({ what: 'continue', from: this.whole(), into: [this.model.name(into[0]), this.model.name(into[1])], copies })
+  }
+
+  fillDown(): void {
+    this.send({ what: 'continue', from: this.whole(), copies: false })
+  }
+
+  move(axis: Axis, to: number): void {
+    const line = this.model.name(axis === 'rows' ? [to, 0] : [0, to])[axis === 'rows' ? 0 : 1]
+    this.send({ what: 'move', range: this.model.range(), axis, to: line })
+  }
+
+  filter(col: number): void {
+    const { filter, view } = this.model
+    if (filter === null) return
+    const line = this.model.name([0, col])[1]
+    this.choices = choices => {
+      const box = this.grid.box({ top: filter.row, bottom: filter.row, left: col, right: col })
+      const place = this.grid.sheet.getBoundingClientRect()
+      const at = { left: place.left + box.left, bottom: place.top + box.top + box.height }
+      openFilter(
+        at,
+        choices,
+        this.on.canWrite(),
+        () => this.grid.focus(),
+        (condition, everybody) => {
+          this.change({ do: 'table', sheet: view.sheet, what: 'condition', col: line, condition, everybody })
+        },
+      )
+    }
+    this.on.ask({ do: 'table', sheet: view.sheet, what: 'choices', col: line })
+  }
+
+  fit(axis: Axis, at: number, last = at): void {
+    const { sheet } = this.model.view
+    const cell = this.model.name(axis === 'rows' ? [at, 0] : [0, at])
+    if (axis === 'rows') {
+      this.on.act({ do: 'resize', sheet, range: [cell, cell], axis, pixels: 26 })
+      return
+    }
+    this.on.ask({ do: 'table', sheet, what: 'longest', col: cell[1], last: this.model.name([0, last])[1] })
+  }
+
+  /** The selected cells, with no merged cell only in part. */
+  private whole(): Range {
+    const { top, bottom, left, right } = this.model.selected()
+    return [this.model.name([top, left]), this.model.name([bottom, right])]
+  }
+
+  private lines(what: 'insert_after', axis: Axis): void {
+    this.send({ what, range: this.model.range(), axis })
+  }
+
+  private step(axis: Axis, back: boolean): void {
+    this.send({ what: 'move', range: this.model.range(), axis, back })
+  }
+
+  private freeze(axis: Axis): void {
+    const { bottom, right } = rectangle(this.model.selection)
+    this.send({ what: 'freeze', axis, count: (axis === 'rows' ? bottom : right) + 1 })
+  }
+
+  sort(down: boolean): void {
+    const range = this.model.range()
+    this.send({ what: 'sort', range, by: [{ col: range[0][1], down }] })
+  }
+
+  private askSort(): void {
+    const [range, { active }] = [this.model.range(), this.model.selection]
+    this.columns = columns =>
+      askSort(columns, active[1], (by, header) => {
+        this.send({ what: 'sort', range, by: by.map(({ col, down }) => ({ col: this.model.name([0, col])[1], down })), header })
+      })
+    this.on.ask({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
+  }
+
+  toggleFilter(): void {
+    this.change({ do: 'table', sheet: this.model.view.sheet, what: 'filter', range: this.model.range() })
+  }
+
+  private send(operation: TableOperation): void {
+    this.on.act({ do: 'table', sheet: this.model.view.sheet, ...operation })
+  }
+
+  /** Changes the filter. Who may only read changes their own. */
+  private change(command: Command & { do: 'table' }): void {
+    if (this.on.canWrite()) this.on.act(command)
+    else this.on.ask(command)
+  }
+
+  /** Tells how many rows the filter shows. One click shows all. */
+  private showBar(): void {
+    const {
+      filter,
+      view: { sheet },
+    } = this.model
+    this.bar.hidden = filter === null || (filter.set.length === 0 && filter.shown === filter.all)
+    if (filter === null || this.bar.hidden) return
+    const button = (label: string, what: 'again' | 'show_all'): HTMLElement =>
+      // The button disappears, so the keyboard focus goes back to the grid.
+      h(
+        'button',
+        {
+          type: 'button',
+          class: 'plain',
+          onclick: () => {
+            this.change({ do: 'table', sheet, what })
+            this.grid.focus()
+          },
+        },
+        label,
+      )
+    const { tables } = messages
+    this.bar.replaceChildren(
+      h('span', {}, tables.rowsShown(filter.shown, filter.all), ' · ', filter.own ? tables.onlyYou : tables.everybody),
+      button(tables.again, 'again'),
+      button(tables.showAll, 'show_all'),
+    )
+  }
+}

@@ -1,0 +1,314 @@
+// The editor of a cell: a field over the cell, and the formula bar. Both have the same text.
+
+import { messages } from '../../messages'
+import { h } from '../../ui/dom'
+import type { Selection } from '../model'
+import { cellName, cellNamed, rangeName } from '../names'
+import type { FollowedDraft } from '../protocol'
+import type { At, Cell, Question } from '../sync/requests'
+import { FormulaHelp } from './help'
+
+/** The cell that is edited. It keeps its ids when others insert rows. */
+export interface Target {
+  sheet: string
+  cell: Cell
+  at: At
+  /** The layout whose addresses the text uses. */
+  layout: number | undefined
+}
+
+/** What follows when a text is entered: the selection moves, or stays. */
+export type Step = 'up' | 'down' | 'left' | 'right' | null
+
+interface Handlers {
+  enter: (target: Target, text: string) => void
+  /** The edit has ended with this key. */
+  ended: (target: Target, step: Step, key: string) => void
+  /** An arrow points at the next cell for the formula. */
+  pointOn: (way: NonNullable<Step>, extend: boolean) => void
+  /** Changes the `$` of the reference at the caret. */
+  cycleAbsolute: (text: string, caret: number) => [string, number] | null
+  /** The person is in the formula bar, which does not have the content of the cell yet. */
+  needsContent: () => void
+  /** The field must be placed anew. */
+  resized: () => void
+}
+
+const ARROWS: Record<string, Step> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
+
+/** Both fields. */
+export class Editor {
+  readonly bar = h('textarea', {
+    class: 'formula',
+    rows: 1,
+    'aria-label': messages.grid.content,
+    spellcheck: 'false',
+    autocapitalize: 'off',
+  })
+  readonly help = new FormulaHelp(field => this.typed(field))
+  readonly field = h('textarea', {
+    class: 'grid-editor',
+    rows: 1,
+    'aria-label': messages.grid.cell,
+    hidden: true,
+    spellcheck: 'false',
+    autocapitalize: 'off',
+  })
+  /** `replace`: the person typed over the cell, and arrows enter the text. `change`: arrows move the caret. */
+  private mode: 'idle' | 'replace' | 'change' = 'idle'
+  private target: Target | null = null
+  /** The content of the cell. `null` until it is known. */
+  private offered: string | null = null
+  /** True if an edit in the bar began before the content was known. */
+  private isEarly = false
+  /** The reference that was last made by pointing at cells. */
+  private pointed: { start: number; end: number; cells: Selection } | null = null
+  private canWrite = false
+  private caretSeen = 0
+
+  constructor(private readonly on: Handlers) {
+    for (const field of [this.bar, this.field]) {
+      field.addEventListener('input', () => this.typed(field))
+      field.addEventListener('keydown', event => this.pressed(event))
+      field.addEventListener('keyup', () => this.moved(field))
+      field.addEventListener('click', () => this.moved(field))
+      field.addEventListener('blur', () => this.help.hide())
+    }
+    this.bar.addEventListener('focus', () => {
+      if (this.isEditing || !this.canWrite) return
+      this.start('change')
+      this.isEarly = this.offered === null
+      if (this.isEarly) this.on.needsContent()
+    })
+    this.bar.readOnly = true
+    void this.help.load().then(() => this.isEditing && this.help.show(this.focused))
+  }
+
+  get isEditing(): boolean {
+    return this.mode !== 'idle'
+  }
+
+  /** The edited cell. */
+  get cell(): Target | null {
+    return this.target
+  }
+
+  setCanWrite(canWrite: boolean): void {
+    this.canWrite = canWrite
+    this.bar.readOnly = !canWrite
+  }
+
+  /** Shows the content of the active cell, unless one is being edited. `null` if it is not known yet. */
+  show(target: Target | null, text: string | null): void {
+    if (this.isEditing && (!this.isEarly || text === null)) return
+    // Only an input method can have written there meanwhile.
+    this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
+    this.isEarly = false
+    this.target = target
+    this.offered = text
+  }
+
+  /** Gives the focus to the open field. */
+  focus(): void {
+    this.focused.focus()
+  }
+
+  /** Begins to edit. `text` replaces the content of the cell. */
+  begin(text: string | null): void {
+    if (!this.canWrite || this.target === null) return
+    if (text !== null) this.set(text)
+    this.start(text === null ? 'change' : 'replace')
+    this.field.hidden = false
+    this.on.resized()
+    this.field.focus()
+    this.field.setSelectionRange(this.field.value.length, this.field.value.length)
+    this.help.show(this.field)
+  }
+
+  /** Shows a text again that was refused. */
+  reopen(target: Target, text: string): void {
+    this.target = target
+    this.offered = null
+    this.begin(text)
+    this.mode = 'change'
+  }
+
+  /** Places the field over its cell. It grows with its text, up to a width of `most` pixels. */
+  place({ left, top, width, height }: { left: number; top: number; width: number; height: number }, most: number): void {
+    const {
+      field,
+      field: { style },
+    } = this
+    style.transform = `translate(${left}px, ${top}px)`
+    style.width = `${width + 1}px`
+    style.height = `${height + 1}px`
+    style.width = `${Math.min(Math.max(width + 1, field.scrollWidth + 4), Math.max(width, most))}px`
+    style.height = `${Math.max(height + 1, field.scrollHeight + 2)}px`
+    this.help.place()
+  }
+
+  /** Enters the text, and moves the selection. */
+  enter(step: Step = null, key = ''): void {
+    if (!this.isEditing || this.target === null) return
+    const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
+    this.stop()
+    // If nothing was changed, the changes of others stay. A text can look like a typed number and is another
+    // content, so what was typed anew always counts.
+    if (isNew || text !== (this.offered ?? '')) this.on.enter(target, text)
+    this.on.ended(target, step, key)
+  }
+
+  cancel(): void {
+    this.stop()
+    if (this.target !== null) this.on.ended(this.target, null, '')
+  }
+
+  /** True if a click at a cell puts the cell into the formula. */
+  get awaitsCells(): boolean {
+    if (!this.isEditing || !this.bar.value.startsWith('=')) return false
+    const before = this.bar.value.slice(0, this.caret)
+    const isInText = before.split('"').length % 2 === 0
+    return this.pointed !== null || (!isInText && /[=(,;:+\-*/^&<>{]$/.test(before.trimEnd()))
+  }
+
+  /** The cells that were last put into the formula by pointing. */
+  get pointedAt(): Selection | null {
+    return this.pointed?.cells ?? null
+  }
+
+  /** Puts cells into the formula. Without a sheet, they are in the sheet of the formula. */
+  point(range: [At, At], sheet: string | null): void {
+    const { start, end } = this.pointed ?? { start: this.caret, end: this.caret }
+    const text = this.bar.value
+    const quoted =
+      sheet === null ? '' : /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(sheet) ? `${sheet}!` : `'${sheet.replaceAll("'", "''")}'!`
+    const reference = quoted + rangeName(range)
+    const field = this.focused
+    this.set(text.slice(0, start) + reference + text.slice(end))
+    field.focus()
+    field.setSelectionRange(start + reference.length, start + reference.length)
+    this.pointed = { start, end: start + reference.length, cells: { active: range[0], extent: range[1] } }
+    this.on.resized()
+    this.help.show(field)
+  }
+
+  /** Rows or columns have moved. Returns the request for the new addresses, if a formula is open. */
+  moveTo(layout: number): Question | null {
+    const {
+      target,
+      focused: { value: text, selectionStart: from, selectionEnd: to },
+    } = this
+    if (target === null || target.layout === layout) return null
+    if (!this.isEditing || !text.startsWith('=')) {
+      target.layout = layout
+      return null
+    }
+    const mark = (index: number): number => [...text.slice(0, index)].length
+    return {
+      do: 'draft',
+      sheet: target.sheet,
+      text,
+      marks: [mark(from), mark(to), mark(this.pointed?.start ?? 0)],
+      layout_id: target.layout,
+    }
+  }
+
+  /** Takes the open formula with its new addresses, unless the person has changed it meanwhile. */
+  follow({ sent, sent_in: layout, text, marks, layout_id: now }: FollowedDraft): void {
+    const { target, focused, pointed } = this
+    if (!this.isEditing || target?.layout !== layout || focused.value !== sent) return
+    target.layout = now
+    if (text === sent) return
+    const [from = 0, to = 0, start = 0] = marks.map(mark => [...text].slice(0, mark).join('').length)
+    if (this.offered === sent) this.offered = text
+    this.set(text)
+    focused.setSelectionRange(from, to)
+    // The arrows go on from the new place of the cells.
+    const [active = null, extent = active] = text.slice(start, to).replace(/^.*!/, '').split(':').map(cellNamed)
+    this.pointed = pointed === null ? null : { start, end: to, cells: active && extent ? { active, extent } : pointed.cells }
+    this.on.resized()
+  }
+
+  /** The field with the caret. */
+  private get focused(): HTMLTextAreaElement {
+    return this.field.hidden ? this.bar : this.field
+  }
+
+  private get caret(): number {
+    return this.focused.selectionStart
+  }
+
+  private start(mode: 'replace' | 'change'): void {
+    this.mode = mode
+    this.pointed = null
+  }
+
+  private stop(): void {
+    this.mode = 'idle'
+    this.isEarly = false
+    this.pointed = null
+    this.field.hidden = true
+    this.help.hide()
+  }
+
+  private set(text: string): void {
+    if (this.bar.value !== text || this.field.value !== text) this.bar.value = this.field.value = text
+  }
+
+  private typed(field: HTMLTextAreaElement): void {
+    if (!this.isEditing) this.start('change')
+    this.pointed = null
+    const other = field === this.bar ? this.field : this.bar
+    other.value = field.value
+    this.caretSeen = field.selectionStart
+    this.on.resized()
+    this.help.show(field)
+  }
+
+  /** The caret may be among other arguments now. */
+  private moved(field: HTMLTextAreaElement): void {
+    if (this.isEditing && field.selectionStart !== this.caretSeen) this.help.show(field)
+    this.caretSeen = field.selectionStart
+  }
+
+  private pressed(event: KeyboardEvent): void {
+    // Keys of an input method are its own.
+    if (event.isComposing || !this.isEditing) return
+    const step = this.stepOf(event)
+    const arrow = this.mode === 'replace' ? ARROWS[event.key] : undefined
+    if (this.help.pressed(event)) this.caretSeen = this.caret
+    else if (event.key === 'Escape') this.cancel()
+    else if (event.key === 'Enter' && event.altKey) this.insertLine()
+    else if (event.key === 'F2') this.mode = this.mode === 'replace' ? 'change' : 'replace'
+    else if (event.key === 'F4') this.cycleAbsolute()
+    else if (arrow && this.awaitsCells) this.on.pointOn(arrow, event.shiftKey)
+    else if (step !== undefined) this.enter(step, event.key)
+    else return
+    event.preventDefault()
+    event.stopPropagation()
+  }
+
+  private stepOf({ key, shiftKey }: KeyboardEvent): Step | undefined {
+    if (key === 'Enter') return shiftKey ? 'up' : 'down'
+    if (key === 'Tab') return shiftKey ? 'left' : 'right'
+    return this.mode === 'replace' && !shiftKey ? ARROWS[key] : undefined
+  }
+
+  private cycleAbsolute(): void {
+    const field = this.focused
+    const turned = this.on.cycleAbsolute(field.value, field.selectionStart)
+    if (turned === null) return
+    field.value = turned[0]
+    field.setSelectionRange(turned[1], turned[1])
+    this.typed(field)
+  }
+
+  private insertLine(): void {
+    const field = this.focused
+    field.setRangeText('\n', field.selectionStart, field.selectionEnd, 'end')
+    this.typed(field)
+  }
+}
+
+/** The name of a target for the name box. */
+export const targetName = (target: Target | null): string => (target === null ? '' : cellName(target.at))

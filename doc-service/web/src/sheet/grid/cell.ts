@@ -1,0 +1,140 @@
+// How a cell looks.
+
+import type { Borders, ShownCell } from '../protocol'
+import { lineOf } from '../tools/formatting'
+
+/** Space at both sides of a text, pixels. */
+const PADDING = 12
+
+/** The colour behind cells without their own in the dark: see `base.css`. */
+const DARK_PAGE = '#18191c'
+
+/** Contrast that letters need on the colour behind them (WCAG 2). */
+const CONTRAST_MIN = 4.5
+
+let ruler: CanvasRenderingContext2D | null = null
+
+/** Least size of a number that is made smaller to fit, as a share of its size: see `rendered.rs`. */
+const SHRINK_MAX = 0.7
+
+const FONTS = "system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', sans-serif"
+
+/** Draws a cell. `room` returns the free widths before and after it, for a text that is longer than the cell. */
+export function dress(element: HTMLElement, shown: ShownCell | undefined, width: number, room: () => [number, number]): void {
+  if (shown === undefined) {
+    if (element.firstChild !== null || element.className !== 'grid-cell') {
+      element.replaceChildren()
+      element.className = 'grid-cell'
+      element.removeAttribute('title')
+      paint(element, {})
+      colorLetters(element, undefined, undefined)
+    }
+    return
+  }
+  const { text = '', align, number, error, bold, italic, underline, strike, color, fill, vertical, wrap, borders, link } = shown
+  const { scale = 1, font, indent = 0 } = shown
+  const marks = { error, bold, italic, underline, strike, wrap }
+  const names = Object.entries(marks)
+    .filter(([, is]) => is === true)
+    .map(([name]) => `is-${name}`)
+  const places = [align, vertical].filter(place => place !== undefined).map(place => `at-${place}`)
+  element.className = ['grid-cell', ...places, ...names].join(' ')
+  paint(element, shown)
+  colorLetters(element, color, fill)
+  const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
+  const isCut = number === true && length > inside
+  const shorter = isCut ? rounded(text, Math.floor((text.length * inside) / length)) : null
+  // A number that is cut would be another number.
+  const share = isCut && shorter === null ? (inside - 1) / length : 1
+  const isHidden = share < SHRINK_MAX
+  const letters = (element.firstElementChild ?? element.appendChild(document.createElement('span'))) as HTMLElement
+  const content = isHidden ? '#'.repeat(Math.max(1, Math.floor(inside / 9))) : (shorter ?? text)
+  if (letters.textContent !== content) letters.textContent = content
+  const title = isHidden || shorter !== null ? text : link
+  if (title === undefined) element.removeAttribute('title')
+  else element.title = title
+  const size = scale * (isHidden ? 1 : share)
+  const runs = length > inside && number !== true && wrap !== true
+  const [before, after] = runs ? room() : [0, 0]
+  const free = align === 'center' ? 2 * Math.min(before, after) : align === 'right' ? before : after
+  Object.assign(letters.style, {
+    maxWidth: runs ? `${inside + free + PADDING / 2 - 1}px` : '',
+    font:
+      size === 1 && font === undefined
+        ? ''
+        : `${italic ? 'italic ' : ''}${bold ? '700 ' : ''}${14 * size}px/1.3 ${fontsOf(font)}`,
+    margin: indent === 0 || align === 'center' ? '' : align === 'right' ? `0 ${indent}px 0 0` : `0 0 0 ${indent}px`,
+  })
+  drawLines(element, borders)
+}
+
+/** A name with digits needs quotes, and a kind of font must not have them. */
+const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"$&"') ?? FONTS
+
+/** Draws the colour of a cell, which hides the lines of the grid, and its bar. */
+function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | 'bar'>): void {
+  style.backgroundColor = style.borderColor = isColor(fill) ? fill : ''
+  style.backgroundImage =
+    bar === undefined ? '' : `linear-gradient(90deg, #0000 ${bar.from * 100}%, ${bar.color}b3 0 ${bar.to * 100}%, #0000 0)`
+}
+
+/** Rounds a number with many decimal places, such as the result of a division, to this many letters. `null` if the
+ *  rest would say too little. */
+export function rounded(text: string, letters: number): string | null {
+  const [, whole, point, decimals] = /^(-?\d+)([.,])(\d{5,})$/.exec(text) ?? []
+  if (whole === undefined || point === undefined || decimals === undefined) return null
+  const places = Math.min(decimals.length, letters - whole.length - 1)
+  // A number below 1 keeps two digits behind its zeros.
+  if (places < (Number(whole) === 0 ? decimals.search(/[1-9]|$/) + 2 : 1)) return null
+  return Number(`${whole}.${decimals}`).toFixed(places).replace('.', point)
+}
+
+/** Draws the borders on the lines of the grid. */
+function drawLines(element: HTMLElement, borders: Borders | undefined): void {
+  const known = element.children[1] as HTMLElement | undefined
+  if (borders === undefined) return known?.remove()
+  const lines = known ?? element.appendChild(document.createElement('i'))
+  const { t, r, b, l } = borders
+  const line = (border: typeof t): string => (border === undefined ? '' : lineOf(border))
+  Object.assign(lines.style, { borderTop: line(t), borderRight: line(r), borderBottom: line(b), borderLeft: line(l) })
+}
+
+function colorLetters(element: HTMLElement, color: string | undefined, fill: string | undefined): void {
+  // Chosen colours stay, as in other programs. Only the dark page is a background that nobody has chosen.
+  const own = isColor(color) ? color : isColor(fill) ? inkOn(fill) : ''
+  element.style.setProperty('--in-light', own)
+  element.style.setProperty('--in-dark', isColor(color) && !isColor(fill) ? readable(color, DARK_PAGE) : own)
+}
+
+/** Length of a text in pixels. A short one is only estimated, unless the length must be exact. */
+export function lengthOf(text: string, isBold: boolean, isExact = false, font?: string): number {
+  ruler ??= document.createElement('canvas').getContext('2d')
+  // Most texts are short, and need no ruler.
+  if (ruler === null || (!isExact && text.length * 11 < 40)) return text.length * 9
+  ruler.font = `${isBold ? '700 ' : ''}14px ${fontsOf(font)}`
+  return ruler.measureText(text).width
+}
+
+const isColor = (color: string | undefined): color is string => color !== undefined && /^#[0-9a-f]{6}$/i.test(color)
+
+const parts = (color: string): number[] => [1, 3, 5].map(at => parseInt(color.slice(at, at + 2), 16) / 255)
+
+/** Relative luminance of WCAG 2. */
+const luminance = (color: number[]): number =>
+  color.reduce((sum, part, at) => sum + [0.2126, 0.7152, 0.0722][at]! * part ** 2.2, 0)
+
+/** Black or white letters, whichever are readable on a colour. */
+const inkOn = (fill: string): string => (luminance(parts(fill)) > 0.36 ? '#000000' : '#ffffff')
+
+/** Returns a colour, made darker or lighter until it is readable on another one. */
+function readable(color: string, background: string): string {
+  const [from, end, behind] = [parts(color), parts(inkOn(background)), luminance(parts(background)) + 0.05]
+  for (let share = 0; share <= 1; share += 0.1) {
+    const shade = from.map((part, at) => part + (end[at]! - part) * share)
+    const letters = luminance(shade) + 0.05
+    if (Math.max(letters, behind) / Math.min(letters, behind) >= CONTRAST_MIN) {
+      return `rgb(${shade.map(part => Math.round(part * 255)).join()})`
+    }
+  }
+  return inkOn(background)
+}

@@ -1,0 +1,75 @@
+// Keys in the grid: the same as in the desktop window.
+
+import type { Model, Selection } from '../model'
+import type { Way } from '../protocol'
+import type { At } from '../sync/requests'
+
+const WAYS: Record<string, Way> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
+
+/** The next cell in a direction. A merged cell is passed in one step. */
+export function next({ merges, rows, cols }: Model, at: At, way: Way): At {
+  const [row, col] = merges.edge(at, way)
+  switch (way) {
+    case 'up':
+      return [rows.next(row, -1), col]
+    case 'down':
+      return [rows.next(row, 1), col]
+    case 'left':
+      return [row, cols.next(col, -1)]
+    case 'right':
+      return [row, cols.next(col, 1)]
+  }
+}
+
+/** The selection after a key that moves it, or `null`. `page` is the number of visible rows. */
+export function moved(event: KeyboardEvent, model: Model, page: number): Selection | null {
+  const { key, shiftKey, ctrlKey, metaKey } = event
+  const { selection, rows, used } = model
+  const control = ctrlKey || metaKey
+  const extend = shiftKey && key !== 'Enter' && key !== 'Tab'
+  const [row, col] = extend ? selection.extent : selection.active
+  const to = ((): [number, number] | null => {
+    switch (key) {
+      case 'ArrowUp':
+      case 'ArrowDown':
+      case 'ArrowLeft':
+      case 'ArrowRight':
+        return next(model, [row, col], WAYS[key]!)
+      case 'Enter':
+        return next(model, [row, col], shiftKey ? 'up' : 'down')
+      case 'Tab':
+        return next(model, [row, col], shiftKey ? 'left' : 'right')
+      case 'PageUp':
+        return control ? null : [Math.max(0, row - page), col]
+      case 'PageDown':
+        return control ? null : [Math.min(rows.count - 1, row + page), col]
+      case 'Home':
+        return control ? [0, 0] : [row, 0]
+      case 'End':
+        return [control ? Math.max(0, used[0] - 1) : row, Math.max(0, used[1] - 1)]
+      default:
+        return null
+    }
+  })()
+  if (to === null) return null
+  return extend ? { active: selection.active, extent: to } : { active: to, extent: to }
+}
+
+/** A row of Tabs. Enter after them goes back to the column where they began. */
+export class TabRun {
+  private run: { col: number; at: string } | null = null
+
+  /** The selection after a key that leads from one cell to another. */
+  after(key: string, [row, col]: At, to: Selection): Selection {
+    const began = this.run?.at === String([row, col]) ? this.run.col : null
+    this.run = key === 'Tab' ? { col: began ?? col, at: String(to.active) } : null
+    if (key !== 'Enter' || began === null) return to
+    const at: At = [to.active[0], began]
+    return { active: at, extent: at }
+  }
+}
+
+/** The direction of Ctrl with an arrow, or `null`. */
+export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): Way | null {
+  return ctrlKey || metaKey ? (WAYS[key] ?? null) : null
+}

@@ -1,0 +1,38 @@
+// The menu of a sheet's settings.
+
+import { messages } from '../../messages'
+import type { MenuItem } from '../../ui/menu'
+import type { Model } from '../model'
+import type { PageSetup, SheetChange } from '../protocol'
+import type { Command } from '../sync/requests'
+
+const USUAL_PAGE: PageSetup = { landscape: false, paper: 0, fit: null, scale: null, margins: null }
+
+/** The entries for the shown sheet, and one for each hidden sheet. */
+export function settingsOf(model: Model, act: (command: Command) => void): MenuItem[] {
+  const words = messages.formatting
+  const { hides_grid = false, page = USUAL_PAGE } = model.properties ?? {}
+  const iterates = model.tabs.some(({ properties }) => properties?.iterates === true)
+  const entry = (label: string, change: SheetChange, sheet = model.view.sheet): MenuItem => ({
+    label,
+    run: () => act({ do: 'change_sheet', sheet, change }),
+  })
+  const hidden = model.tabs.filter(({ properties }) => properties?.hidden === true)
+  return [
+    entry(hides_grid ? words.showGrid : words.hideGrid, { hides_grid: !hides_grid }),
+    entry(words.tabColor, { tab_color: model.cell(...model.selection.active)?.fill ?? null }),
+    entry(page.landscape ? words.portrait : words.landscape, { page: { ...page, landscape: !page.landscape } }),
+    entry(page.fit === null ? words.onePageWide : words.fullSize, {
+      page: { ...page, fit: page.fit === null ? [1, 0] : null, scale: null },
+    }),
+    entry(iterates ? words.stopIterating : words.iterate, { iterates: !iterates }),
+    entry(words.hideSheet, { hidden: true }),
+    ...hidden.map(({ id, name }) => entry(words.showSheet(name), { hidden: false }, id)),
+  ]
+}
+
+/** Today's date, or the time, as it is typed into a cell. */
+export function now(isTime: boolean): string {
+  const local = new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString()
+  return isTime ? local.slice(11, 16) : local.slice(0, 10)
+}

@@ -1,0 +1,289 @@
+//! The document catalog in the cluster: the hashes `doc:{ID}:meta`, and a list for each workspace, sorted by
+//! modification time.
+
+use rustidocs_document::catalog::meta::LAST_FIELD;
+use rustidocs_document::catalog::{Found, Meta, Search, Sharing};
+use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::time::{Duration, now_ms};
+use shared::limits::DOCUMENTS_LISTED_MAX;
+use shared::names::{DocumentId, workspace_key};
+use shared::resp::Value;
+
+/// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
+/// not bring the document back.
+const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+/// Attempts to create a document. One fails if another client writes meanwhile, or its slot moves.
+const CREATE_TRIES: usize = 8;
+
+/// Returns the keys of a document's comments: the hash of its threads, and the sorted set of the commands
+/// that were carried out.
+pub fn comment_keys(id: &DocumentId) -> [String; 2] {
+    ["comments", "comments:done"].map(|name| format!("{}:{name}", id.snapshot_key()))
+}
+
+/// The documents of a cluster. The caller checks the lengths of titles and names.
+#[derive(Debug, Clone)]
+pub struct Catalog {
+    client: Client,
+}
+
+impl Catalog {
+    /// The documents of the cluster that this client is connected to.
+    pub fn new(client: Client) -> Catalog {
+        Catalog { client }
+    }
+
+    /// Creates a document and lists it. Returns false if the id is in use. The id of a deleted document can
+    /// be used again. The commands of `content` run in the same transaction, and then the document must not
+    /// have any edits yet.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
+    /// the cluster cannot be reached or refuses a command.
+    pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
+        let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
+        self.client.check_settings(&key).await?;
+        let mut commands = set_missing(meta);
+        commands.push(Command::new("HDEL").key(&key).arg("deleted"));
+        commands.push(Command::new("PERSIST").key(&key));
+        commands.extend(content);
+        let keys = [key.clone(), id.snapshot_key(), id.state_key(), id.log_key()];
+        let keys = if has_content { &keys[..] } else { &keys[..1] };
+        let mut reads = vec![Command::new("HEXISTS").key(&key).arg("created")];
+        reads.extend(keys[1..].iter().map(|key| Command::new("EXISTS").key(key)));
+        for _ in 0..CREATE_TRIES {
+            let is_free = |found: &[Value]| found.iter().all(|count| count.as_int() == Some(0));
+            match self.client.watched(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
+            {
+                Watched::Done(_) => {
+                    return self.list_as(id, &meta.workspace, meta.modified).await.map(|()| true);
+                }
+                Watched::NotWanted => return Ok(false),
+                Watched::Changed => {}
+            }
+        }
+        Err(ClientError::Deadline("others write this document all the time".into()))
+    }
+
+    /// Reads the metadata of a document.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
+    pub async fn find(&self, id: &DocumentId) -> Result<Found, ClientError> {
+        let answer = self.client.call(Command::new("HGETALL").key(id.meta_key())).await?;
+        Ok(Found::read(id, answer))
+    }
+
+    /// Lists at most `limit` documents of a workspace from `offset` on, the last changed first.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
+    pub async fn list(&self, workspace: &str, offset: usize, limit: usize) -> Result<Vec<Meta>, ClientError> {
+        let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
+            return Ok(Vec::new());
+        };
+        self.existing(&self.ids(workspace, offset, last).await?).await
+    }
+
+    /// Lists like [`Catalog::list`], but only the documents that a search finds. It reads every title of the
+    /// workspace until it has enough.
+    ///
+    /// # Errors
+    /// The cluster cannot be asked.
+    pub async fn search(
+        &self,
+        workspace: &str,
+        search: &Search,
+        offset: usize,
+        limit: usize,
+    ) -> Result<Vec<Meta>, ClientError> {
+        if search.is_empty() {
+            return self.list(workspace, offset, limit).await;
+        }
+        // All ids come in one answer. Between two answers, an edit could move a document past the search.
+        let ids = self.ids(workspace, 0, usize::MAX).await?;
+        let (mut documents, mut skipped) = (Vec::new(), 0);
+        for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
+            for meta in self.existing(ids).await?.into_iter().filter(|meta| search.finds(&meta.title)) {
+                if skipped < offset {
+                    skipped += 1;
+                } else if documents.len() < limit {
+                    documents.push(meta);
+                }
+            }
+            if documents.len() == limit {
+                break;
+            }
+        }
+        Ok(documents)
+    }
+
+    /// Returns the ids from one place in the list to another, both included.
+    ///
+    /// # Errors
+    ///
+    /// The cluster cannot be asked.
+    pub async fn ids(
+        &self,
+        workspace: &str,
+        first: usize,
+        last: usize,
+    ) -> Result<Vec<DocumentId>, ClientError> {
+        let range = Command::new("ZREVRANGE")
+            .key(workspace_key(workspace))
+            .arg(first.to_string())
+            .arg(last.min(i64::MAX as usize).to_string());
+        let ids = self.client.call(range).await?.into_elements().unwrap_or_default();
+        Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
+    }
+
+    /// Reads the metadata of those of these documents that exist, or are [damaged](Meta::damaged).
+    ///
+    /// # Errors
+    ///
+    /// The cluster cannot be asked.
+    pub async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
+        // Each document has its own slot. The client pipelines the commands for one node.
+        let found = futures_util::future::join_all(ids.iter().map(|id| self.find(id))).await;
+        let mut documents = Vec::with_capacity(found.len());
+        for (id, found) in ids.iter().zip(found) {
+            match found {
+                Ok(Found::Document(meta)) => documents.push(meta),
+                Err(error) if error.is_damage() => {
+                    documents.push(Meta { damaged: true, ..Meta::of_unknown(id, 0) })
+                }
+                other => other.map(drop)?,
+            }
+        }
+        Ok(documents)
+    }
+
+    /// Sets fields of a document's metadata, such as `title`. Returns false if the document does not exist.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
+    /// the cluster cannot be reached or refuses a command.
+    pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
+        let key = id.meta_key();
+        self.client.check_settings(&key).await?;
+        let set =
+            fields.iter().fold(Command::new("HSET").key(&key), |set, (name, value)| set.arg(name).arg(value));
+        let exists = |found: &[Value]| found.first().and_then(Value::as_int) == Some(1);
+        for _ in 0..CREATE_TRIES {
+            let read = vec![Command::new("HEXISTS").key(&key).arg("created")];
+            match self.client.watched(&[&key], read, |found| exists(found).then(|| vec![set.clone()])).await?
+            {
+                Watched::Changed => {}
+                watched => return Ok(watched != Watched::NotWanted),
+            }
+        }
+        Err(ClientError::Deadline("others write this document all the time".into()))
+    }
+
+    /// Gives a document a new title. That is a change, so it moves to the top of its list.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Catalog::set`].
+    pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
+        let now = now_ms();
+        if let Found::Document(meta) = self.find(id).await?
+            && self.set(id, &[("title", title), ("modified", &now.to_string())]).await?
+        {
+            self.list_as(id, &meta.workspace, now).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes a document, and remembers this for a while. So clients that still have the document open do
+    /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses a command. The document may then be
+    /// deleted but still in the list of its workspace.
+    pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
+        let content = [
+            id.snapshot_key(),
+            id.copy_key(),
+            id.changes_key(),
+            id.refused_key(),
+            id.state_key(),
+            id.log_key(),
+            id.history_key(),
+            id.lease_key(),
+            id.links_key(),
+            id.seen_key(),
+        ];
+        let delete = content
+            .iter()
+            .chain(&id.receipt_keys())
+            .chain(&comment_keys(id))
+            .fold(Command::new("DEL"), |command, key| command.key(key));
+        let meta = id.meta_key();
+        let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
+        let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
+        match self.client.transaction(&meta, vec![delete.clone().key(&meta), bury, forget.clone()]).await {
+            // Such a server takes only commands that add nothing, and Redis 7.0 takes no transaction.
+            Err(error) if error.is_out_of_memory() => {
+                self.client.call(delete.idempotent()).await?;
+                self.strip(&meta).await?;
+                self.client.call(forget.idempotent()).await?;
+            }
+            deleted => _ = deleted?,
+        }
+        let unlist = Command::new("ZREM").key(workspace_key(workspace)).arg(id.as_str()).idempotent();
+        self.client.call(unlist).await.map(drop)
+    }
+
+    /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].
+    async fn strip(&self, meta: &str) -> Result<(), ClientError> {
+        let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
+        let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
+        let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
+        // `HDEL` needs a field, also if no other is left.
+        let remove = others.fold(Command::new("HDEL").key(meta).arg("title"), Command::arg);
+        self.client.call(remove.idempotent()).await.map(drop)
+    }
+
+    /// Adds a document to the list of its workspace, or updates its time there.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
+    pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
+        let list = Command::new("ZADD")
+            .key(workspace_key(workspace))
+            .arg(time_ms.to_string())
+            .arg(id.as_str())
+            .idempotent();
+        self.client.call(list).await.map(drop)
+    }
+}
+
+/// Commands that set every missing field, `created` first. If two callers create a document at the same
+/// time, one of them sets all fields.
+pub fn set_missing(meta: &Meta) -> Vec<Command> {
+    let fields = [
+        ("created", meta.created.to_string()),
+        ("kind", meta.kind.as_str().to_owned()),
+        ("title", meta.title.clone()),
+        ("workspace", meta.workspace.clone()),
+        ("modified", meta.modified.to_string()),
+        ("schema", meta.schema.to_string()),
+    ];
+    let key = meta.id.meta_key();
+    let optional = [
+        ("keep_deleted", if meta.keep_deleted { "1".to_owned() } else { String::new() }),
+        ("folder", meta.folder.clone()),
+        ("changed_by", meta.changed_by.clone()),
+        ("sharing", meta.sharing.as_ref().map(Sharing::to_json).unwrap_or_default()),
+    ];
+    let fields = fields.into_iter().chain(optional.into_iter().filter(|(_, value)| !value.is_empty()));
+    fields.map(|(name, value)| Command::new("HSETNX").key(&key).arg(name).arg(value)).collect()
+}

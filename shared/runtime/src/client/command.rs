@@ -1,0 +1,238 @@
+//! Commands: their arguments in RESP, and their route.
+
+use bytes::{Bytes, BytesMut};
+
+use super::address::Address;
+use crate::time::Duration;
+use shared::resp::write;
+use shared::slot::Slot;
+
+/// A command. Mark arguments that are keys with [`Command::key`]: the first key decides which node gets the
+/// command.
+///
+/// ```
+/// use rustidocs_runtime::client::Command;
+/// let command = Command::new("SET").key("doc:{notes}").arg("text");
+/// ```
+#[derive(Debug, Clone)]
+pub struct Command {
+    name: String,
+    /// The arguments as bulk strings, including the name.
+    body: BytesMut,
+    count: usize,
+    route: Route,
+    idempotent: bool,
+    /// Time for which the command may block on the server.
+    blocks: Duration,
+}
+
+/// The destination of a command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// Any primary.
+    Any,
+    /// The owner of this slot.
+    Slot(Slot),
+    /// The owners of different slots. Such a command is refused.
+    Cross,
+    /// This node and no other.
+    Node(Address),
+}
+
+impl Command {
+    /// A command with this name. A subcommand is the first argument.
+    pub fn new(name: &str) -> Command {
+        let mut command = Command {
+            name: name.to_ascii_uppercase(),
+            body: BytesMut::with_capacity(64),
+            count: 0,
+            route: Route::Any,
+            idempotent: false,
+            blocks: Duration::ZERO,
+        };
+        command.idempotent = READS.binary_search(&command.name.as_str()).is_ok();
+        command.arg(name)
+    }
+
+    /// Adds a key. All keys of a command must have the same slot.
+    #[must_use]
+    pub fn key(mut self, key: impl AsRef<[u8]>) -> Command {
+        let slot = Slot::of_key(key.as_ref());
+        self.route = match self.route {
+            Route::Any => Route::Slot(slot),
+            Route::Slot(other) if other != slot => Route::Cross,
+            route => route,
+        };
+        self.arg(key)
+    }
+
+    /// Adds an argument that is not a key.
+    #[must_use]
+    pub fn arg(mut self, arg: impl AsRef<[u8]>) -> Command {
+        let arg = arg.as_ref();
+        self.body.reserve(write::bulk_bytes(arg.len()));
+        write::bulk(&mut self.body, arg);
+        self.count += 1;
+        self
+    }
+
+    /// Adds a number.
+    #[must_use]
+    pub fn int(mut self, number: i64) -> Command {
+        write::bulk_integer(&mut self.body, number);
+        self.count += 1;
+        self
+    }
+
+    /// Marks the command as idempotent: a second execution changes nothing. The client may send such a
+    /// command again if its reply was lost. Commands that only read are idempotent without this mark.
+    #[must_use]
+    pub fn idempotent(mut self) -> Command {
+        self.idempotent = true;
+        self
+    }
+
+    /// Allows the command to block on the server for this time (`XREAD BLOCK`), in addition to the deadlines
+    /// of the configuration. Blocking commands share a connection of their own, so that no others wait behind
+    /// them.
+    #[must_use]
+    pub fn blocks(mut self, time: Duration) -> Command {
+        self.blocks = time;
+        self
+    }
+
+    /// Sends the command to this node, whatever its keys are.
+    #[must_use]
+    pub fn at(mut self, node: &Address) -> Command {
+        self.route = Route::Node(node.clone());
+        self
+    }
+
+    /// Sends the command to the owner of this slot, although it has no key.
+    #[must_use]
+    pub fn in_slot(mut self, slot: Slot) -> Command {
+        self.route = Route::Slot(slot);
+        self
+    }
+
+    /// Its name in upper case.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn route(&self) -> &Route {
+        &self.route
+    }
+
+    pub(crate) fn is_idempotent(&self) -> bool {
+        self.idempotent
+    }
+
+    pub(crate) fn blocking_time(&self) -> Duration {
+        self.blocks
+    }
+
+    /// Length of its request, bytes. This is an upper bound.
+    pub(crate) fn request_bytes(&self) -> usize {
+        const HEADER_BYTES_MAX: usize = 16;
+        self.body.len() + HEADER_BYTES_MAX
+    }
+
+    pub(crate) fn write_to(&self, out: &mut BytesMut) {
+        write::array(out, self.count);
+        out.extend_from_slice(&self.body);
+    }
+
+    pub(crate) fn to_request(&self) -> Bytes {
+        let mut out = BytesMut::with_capacity(self.request_bytes());
+        self.write_to(&mut out);
+        out.freeze()
+    }
+}
+
+/// Commands that change nothing, in alphabetical order.
+const READS: &[&str] = &[
+    "COMMAND",
+    "DBSIZE",
+    "ECHO",
+    "EXISTS",
+    "EXPIRETIME",
+    "GET",
+    "GETRANGE",
+    "HEXISTS",
+    "HGET",
+    "HGETALL",
+    "HKEYS",
+    "HLEN",
+    "HMGET",
+    "HSCAN",
+    "HSTRLEN",
+    "HVALS",
+    "INFO",
+    "KEYS",
+    "LINDEX",
+    "LLEN",
+    "LRANGE",
+    "MGET",
+    "PEXPIRETIME",
+    "PING",
+    "PTTL",
+    "RANDOMKEY",
+    "SCAN",
+    "SCARD",
+    "SISMEMBER",
+    "SMEMBERS",
+    "SMISMEMBER",
+    "SRANDMEMBER",
+    "SSCAN",
+    "STRLEN",
+    "TIME",
+    "TTL",
+    "TYPE",
+    "XINFO",
+    "XLEN",
+    "XRANGE",
+    "XREAD",
+    "XREVRANGE",
+    "ZCARD",
+    "ZCOUNT",
+    "ZLEXCOUNT",
+    "ZMSCORE",
+    "ZRANGE",
+    "ZRANGEBYLEX",
+    "ZRANGEBYSCORE",
+    "ZRANK",
+    "ZREVRANGE",
+    "ZREVRANGEBYSCORE",
+    "ZREVRANK",
+    "ZSCAN",
+    "ZSCORE",
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_sent_as_an_array_of_bulk_strings() {
+        let command = Command::new("XADD").key("k").arg("*").int(-7);
+        assert_eq!(&command.to_request()[..], b"*4\r\n$4\r\nXADD\r\n$1\r\nk\r\n$1\r\n*\r\n$2\r\n-7\r\n");
+        assert!(command.to_request().len() <= command.request_bytes());
+    }
+
+    #[test]
+    fn the_keys_decide_where_it_goes() {
+        let slot = Slot::of_key(b"{a}");
+        assert_eq!(Command::new("MGET").key("{a}1").key("{a}2").route(), &Route::Slot(slot));
+        assert_eq!(Command::new("MGET").key("a").key("b").route(), &Route::Cross);
+        assert_eq!(Command::new("PING").route(), &Route::Any);
+    }
+
+    #[test]
+    fn reads_are_idempotent_by_themselves() {
+        assert!(READS.is_sorted());
+        assert!(Command::new("xrange").is_idempotent());
+        assert!(!Command::new("XADD").is_idempotent());
+        assert!(Command::new("XADD").idempotent().is_idempotent());
+    }
+}

@@ -1,0 +1,165 @@
+//! Configuration of a client: addresses, user and deadlines.
+
+use std::str::FromStr;
+
+use super::address::{Address, BadAddress};
+use super::encryption::Encryption;
+use crate::time::Duration;
+
+/// Configuration for a connection to a cluster, or to a standalone server.
+#[derive(Debug, Clone)]
+pub struct ClientConfig {
+    /// Nodes that the client asks for the other nodes, in this order. There must be at least one.
+    pub seeds: Vec<Address>,
+    /// User for `AUTH`. `None` means the user `default`.
+    pub username: Option<String>,
+    /// Password for `AUTH`. `None` means no `AUTH`.
+    pub password: Option<String>,
+    /// Set if the connections are encrypted.
+    pub encryption: Option<Encryption>,
+    /// Longest time for connecting, including the handshake.
+    pub connect_deadline: Duration,
+    /// Longest silence of a server that owes a reply. After that, the client closes the connection.
+    pub reply_deadline: Duration,
+    /// Longest time for a call, including all redirects, reconnections and waiting.
+    pub call_deadline: Duration,
+    /// First waiting time before another attempt. It doubles each time.
+    pub backoff_min: Duration,
+    /// Longest waiting time before another attempt.
+    pub backoff_max: Duration,
+    /// Time between two regular updates of the slot map. They show new replicas.
+    pub refresh_interval: Duration,
+    /// Time after which the client sends `PING` on a silent connection for subscriptions.
+    pub ping_interval: Duration,
+}
+
+/// The reason why a text is not the address of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum BadUrl {
+    /// The text begins with neither `redis://` nor `rediss://`.
+    #[error("a cluster's address is redis://[USER:PASSWORD@]HOST:PORT[,HOST:PORT]… or rediss://…, not {0:?}")]
+    Scheme(String),
+    /// A node is not `HOST:PORT`.
+    #[error(transparent)]
+    Address(#[from] BadAddress),
+    /// The user or password is not percent-encoded UTF-8: a `%` lacks its two hexadecimal digits, or the
+    /// bytes are not UTF-8.
+    #[error("user and password of a cluster's address are percent-encoded UTF-8")]
+    Encoding,
+    /// A parameter about encryption is not known, or has no valid value.
+    #[error(
+        "{0:?} is not understood; an encrypted address may end with ?ssl_ca_certs=FILE&ssl_certfile=FILE&ssl_keyfile=FILE&ssl_check_hostname=false"
+    )]
+    Encryption(String),
+}
+
+impl ClientConfig {
+    /// A configuration for these seeds, with default values for everything else.
+    pub fn new(seeds: Vec<Address>) -> ClientConfig {
+        ClientConfig {
+            seeds,
+            username: None,
+            password: None,
+            encryption: None,
+            connect_deadline: Duration::from_secs(2),
+            reply_deadline: Duration::from_secs(5),
+            call_deadline: Duration::from_secs(15),
+            backoff_min: Duration::from_millis(5),
+            backoff_max: Duration::from_millis(500),
+            refresh_interval: Duration::from_secs(10),
+            ping_interval: Duration::from_secs(5),
+        }
+    }
+}
+
+/// Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][,HOST[:PORT]]…`, and also `redis://:PASSWORD@…`. The default
+/// port is 6379. With `rediss://`, connections are encrypted; [`Encryption`] has its parameters.
+impl FromStr for ClientConfig {
+    type Err = BadUrl;
+
+    fn from_str(url: &str) -> Result<ClientConfig, BadUrl> {
+        let (scheme, whole) = url.split_once("://").unwrap_or_default();
+        let query =
+            whole.split('#').next().and_then(|whole| whole.split_once('?')).map_or("", |(_, query)| query);
+        let encryption = match scheme {
+            "redis" => None,
+            "rediss" => Some(Encryption::from_query(query)?),
+            _ => return Err(BadUrl::Scheme(url.to_owned())),
+        };
+        let rest = whole.split(['/', '?', '#']).next().unwrap_or_default();
+        let (credentials, hosts) = match rest.rsplit_once('@') {
+            Some((credentials, hosts)) => (Some(credentials), hosts),
+            None => (None, rest),
+        };
+        let seeds = hosts.split(',').map(seed).collect::<Result<Vec<_>, _>>()?;
+        let mut config = ClientConfig { encryption, ..ClientConfig::new(seeds) };
+        if let Some(credentials) = credentials {
+            let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
+            config.username = some_decoded(user)?;
+            config.password = some_decoded(password)?;
+        }
+        Ok(config)
+    }
+}
+
+fn seed(text: &str) -> Result<Address, BadAddress> {
+    const PORT: u16 = 6_379;
+    let has_port = text.rsplit_once(':').is_some_and(|(_, port)| !port.contains(']'));
+    if has_port || text.is_empty() {
+        return text.parse();
+    }
+    Ok(Address::new(text.trim_start_matches('[').trim_end_matches(']'), PORT))
+}
+
+fn some_decoded(text: &str) -> Result<Option<String>, BadUrl> {
+    decoded(text).map(|text| (!text.is_empty()).then_some(text))
+}
+
+/// Resolves percent-encoding.
+pub(super) fn decoded(text: &str) -> Result<String, BadUrl> {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+    while let [byte, behind @ ..] = rest {
+        rest = match (byte, behind) {
+            (b'%', [high, low, behind @ ..]) => {
+                let digit = |byte: u8| char::from(byte).to_digit(16).ok_or(BadUrl::Encoding);
+                bytes.push((digit(*high)? << 4 | digit(*low)?) as u8);
+                behind
+            }
+            (b'%', _) => return Err(BadUrl::Encoding),
+            (byte, behind) => {
+                bytes.push(*byte);
+                behind
+            }
+        };
+    }
+    String::from_utf8(bytes).map_err(|_| BadUrl::Encoding)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_names_nodes_and_who_enters() {
+        let config: ClientConfig = "redis://ana:p%40ss%3A@h1:7000,h2,[::1]:7002/0".parse().unwrap();
+        let seeds: Vec<String> = config.seeds.iter().map(Address::to_string).collect();
+        assert_eq!(seeds, ["h1:7000", "h2:6379", "[::1]:7002"]);
+        assert_eq!((config.username.as_deref(), config.password.as_deref()), (Some("ana"), Some("p@ss:")));
+        let config: ClientConfig = "redis://:secret@h".parse().unwrap();
+        assert_eq!((config.username, config.password.as_deref()), (None, Some("secret")));
+        assert_eq!(config.encryption, None);
+        let config: ClientConfig = "rediss://h1,h2:7001/0?ssl_ca_certs=/ca.pem#x".parse().unwrap();
+        assert_eq!(config.encryption.unwrap().authorities, Some("/ca.pem".into()));
+        assert_eq!(config.seeds[1].to_string(), "h2:7001");
+    }
+
+    #[test]
+    fn what_is_no_url_is_refused() {
+        assert!(matches!("http://h".parse::<ClientConfig>(), Err(BadUrl::Scheme(_))));
+        assert!(matches!("rediss://h?ssl_ca=/a".parse::<ClientConfig>(), Err(BadUrl::Encryption(_))));
+        assert!(matches!("redis://".parse::<ClientConfig>(), Err(BadUrl::Address(_))));
+        assert!(matches!("redis://h:x".parse::<ClientConfig>(), Err(BadUrl::Address(_))));
+        assert!(matches!("redis://%zz@h".parse::<ClientConfig>(), Err(BadUrl::Encoding)));
+    }
+}

@@ -1,0 +1,174 @@
+//! Publishes edits to the log and the channel of their document.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use super::barrier::{EditInFlight, ShardPublisher};
+use super::log::{AUTHOR_FIELD, UPDATE_FIELD};
+use super::log_id::LogId;
+use super::segment::UnsavedEdit;
+use super::unsaved::Unsaved;
+use crate::client::address::Address;
+use crate::client::command::{Command, Route};
+use crate::client::core::{Core, LaneChoice, Payload};
+use crate::client::error::ClientError;
+use crate::client::handle::Client;
+use crate::client::nodes::Lane;
+use crate::time::{Instant, timeout_at};
+use shared::limits::{MESSAGE_BYTES_MAX, UNSAVED_BYTES_MAX};
+use shared::names::DocumentId;
+use shared::protocol::message::{is_author, with_author};
+use shared::resp::Value;
+
+/// Most bytes that a sync message adds to its update.
+const MESSAGE_HEADER_BYTES: usize = 12;
+
+/// All edits of a client that are being published.
+#[derive(Debug)]
+pub(crate) struct Publishers {
+    pub(super) core: Arc<Core>,
+    shards: Mutex<BTreeMap<Address, Arc<ShardPublisher>>>,
+    /// Number of edits that are on their way, or were given up.
+    not_saved: AtomicUsize,
+    room: Arc<Semaphore>,
+}
+
+impl LaneChoice for Publishers {
+    type Guard = EditInFlight;
+
+    fn choose(&self, node: &Address) -> (Lane, EditInFlight) {
+        let mut shards = self.shards.lock();
+        let shard = shards.entry(node.clone()).or_insert_with(|| Arc::new(ShardPublisher::new(node.clone())));
+        shard.enter()
+    }
+}
+
+impl Publishers {
+    pub(crate) fn new(core: Arc<Core>) -> Publishers {
+        let room = Arc::new(Semaphore::new(UNSAVED_BYTES_MAX));
+        Publishers { core, shards: Mutex::new(BTreeMap::new()), not_saved: AtomicUsize::new(0), room }
+    }
+
+    /// Publishes an edit: one transaction with `XADD` to its log and `SPUBLISH` on its channel. Returns its
+    /// position in the log.
+    pub(super) async fn publish(
+        self: &Arc<Self>,
+        document: &DocumentId,
+        update: Bytes,
+        author: Bytes,
+        unsaved: &Arc<Unsaved>,
+    ) -> Result<LogId, ClientError> {
+        if update.len() > MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES {
+            let bytes_max = MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES;
+            return Err(ClientError::TooLong { what: "an edit", bytes: update.len(), bytes_max });
+        }
+        self.not_saved.fetch_add(1, Ordering::Relaxed);
+        let number = unsaved.begin();
+        let number_guard = NumberGuard { unsaved, number };
+        let deadline = Instant::now() + self.core.config.call_deadline;
+        let share = u32::try_from(update.len().max(1)).unwrap_or(u32::MAX);
+        let Ok(Ok(room)) = timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(share)).await
+        else {
+            return Err(ClientError::Deadline("too much is not saved yet".to_owned()));
+        };
+        number_guard.hand_over();
+        let edit = UnsavedEdit {
+            document: document.clone(),
+            update,
+            author: if is_author(&author) { author } else { Bytes::new() },
+            unsaved: Arc::downgrade(unsaved),
+            number,
+            _room: room,
+        };
+        self.deliver(edit).await.map_err(|(error, _)| error)
+    }
+
+    /// Delivers an edit, and hands it to the barrier of the shard that took it. If the delivery fails,
+    /// returns the edit with the error.
+    pub(super) async fn deliver(
+        self: &Arc<Self>,
+        edit: UnsavedEdit,
+    ) -> Result<LogId, (ClientError, UnsavedEdit)> {
+        // On a primary that evicts keys, every write may cost another document.
+        if let Err(error) = self.core.capabilities.check(&self.core).await {
+            return Err((error, edit));
+        }
+        match self.core.deliver(&payload(&edit), &**self).await {
+            Ok(delivered) => {
+                let id = log_id(&delivered.values);
+                match id {
+                    Ok(id) => {
+                        delivered.guard.publish(delivered.connection, edit, self);
+                        Ok(id)
+                    }
+                    Err(error) => Err((error, edit)),
+                }
+            }
+            Err(error) => Err((error, edit)),
+        }
+    }
+
+    /// Counts edits that a barrier has covered.
+    pub(super) fn note_saved(&self, edits: usize) {
+        self.not_saved.fetch_sub(edits, Ordering::Relaxed);
+    }
+}
+
+impl Client {
+    /// Waits until no edit of any document is on its way to being *saved*. Returns the number of edits that
+    /// this client has given up since its start. Use it with a deadline.
+    pub async fn settled(&self) -> usize {
+        let publishers = self.publishers();
+        let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
+        publishers.not_saved.load(Ordering::Relaxed)
+    }
+}
+
+/// The transaction for an edit. It is idempotent: if an edit is in the log twice, the second copy changes
+/// nothing.
+fn payload(edit: &UnsavedEdit) -> Payload {
+    let mut log =
+        Command::new("XADD").key(edit.document.log_key()).arg("*").arg(UPDATE_FIELD).arg(&edit.update);
+    if !edit.author.is_empty() {
+        log = log.arg(AUTHOR_FIELD).arg(&edit.author);
+    }
+    let send =
+        Command::new("SPUBLISH").key(edit.document.channel()).arg(with_author(&edit.update, &edit.author));
+    let commands = [log.idempotent(), send.idempotent()];
+    Payload::transaction(Route::Slot(edit.document.slot()), &commands)
+}
+
+fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
+    match values.first() {
+        Some(Value::Error(error)) => Err(error.clone().into()),
+        Some(value) => value
+            .as_str()
+            .and_then(|id| id.parse().ok())
+            .ok_or_else(|| ClientError::unexpected("XADD", value)),
+        None => Err(ClientError::unexpected("XADD", &Value::Null)),
+    }
+}
+
+/// The number of an edit that still waits for room. Closes the number when it is dropped.
+struct NumberGuard<'a> {
+    unsaved: &'a Unsaved,
+    number: u64,
+}
+
+impl NumberGuard<'_> {
+    /// Leaves it to the [`UnsavedEdit`] to close the number.
+    fn hand_over(self) {
+        std::mem::forget(self);
+    }
+}
+
+impl Drop for NumberGuard<'_> {
+    fn drop(&mut self) {
+        self.unsaved.close(self.number);
+    }
+}

@@ -1,0 +1,148 @@
+//! Segments: the edits that one barrier covers. All edits of a segment use one connection to one shard.
+//!
+//! Edits enter the open segment. A barrier closes it and opens the next one, on the other connection. When no
+//! edit of the closed segment is in flight any more, `WAITAOF` on its connection covers them all. This module
+//! does no I/O; `barrier` does it.
+
+use std::sync::Weak;
+
+use bytes::Bytes;
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::unsaved::Unsaved;
+use shared::names::DocumentId;
+
+/// An edit that is being published, or is published and not saved yet.
+#[derive(Debug)]
+pub(super) struct UnsavedEdit {
+    pub(super) document: DocumentId,
+    /// One Yjs v1 update.
+    pub(super) update: Bytes,
+    /// Its author as JSON, or nothing.
+    pub(super) author: Bytes,
+    /// Notified when the edit is saved. It is gone if nobody can ask any more.
+    pub(super) unsaved: Weak<Unsaved>,
+    pub(super) number: u64,
+    /// Its share of the bytes that may be unsaved.
+    pub(super) _room: OwnedSemaphorePermit,
+}
+
+impl Drop for UnsavedEdit {
+    fn drop(&mut self) {
+        if let Some(unsaved) = self.unsaved.upgrade() {
+            unsaved.close(self.number);
+        }
+    }
+}
+
+/// The segments of one shard: the open one that edits enter, and the closed one that a running barrier
+/// covers.
+#[derive(Debug, Default)]
+pub(super) struct Segments {
+    open: Segment,
+    closed: Option<Segment>,
+}
+
+/// Edits between two barriers.
+#[derive(Debug, Default)]
+pub(super) struct Segment {
+    number: u64,
+    in_flight: usize,
+    /// Published edits, each with the number of the connection that carried it.
+    edits: Vec<(u64, UnsavedEdit)>,
+}
+
+impl Segments {
+    /// Adds an edit to the open segment, and returns the segment's number.
+    pub(super) fn enter(&mut self) -> u64 {
+        self.open.in_flight += 1;
+        self.open.number
+    }
+
+    /// Records that an edit of this segment is published.
+    pub(super) fn publish(&mut self, number: u64, connection: u64, edit: UnsavedEdit) {
+        if let Some(segment) = self.segment(number) {
+            segment.edits.push((connection, edit));
+        }
+    }
+
+    /// Records that an edit of this segment has ended, published or not. Returns true if none is in flight
+    /// any more, so that a waiting barrier can go on.
+    pub(super) fn leave(&mut self, number: u64) -> bool {
+        let Some(segment) = self.segment(number) else { return false };
+        segment.in_flight -= 1;
+        segment.in_flight == 0
+    }
+
+    /// Returns true if the open segment has edits to save.
+    pub(super) fn has_work(&self) -> bool {
+        self.open.in_flight > 0 || !self.open.edits.is_empty()
+    }
+
+    /// Closes the open segment for a barrier. New edits enter the next one.
+    pub(super) fn close(&mut self) {
+        let next = Segment { number: self.open.number + 1, ..Segment::default() };
+        debug_assert!(self.closed.is_none());
+        self.closed = Some(std::mem::replace(&mut self.open, next));
+    }
+
+    /// The edits of the closed segment. Returns `None` while some of its edits are in flight.
+    pub(super) fn take_closed(&mut self) -> Option<Vec<(u64, UnsavedEdit)>> {
+        self.closed.take_if(|segment| segment.in_flight == 0).map(|segment| segment.edits)
+    }
+
+    /// The connection of a segment: 0 or 1.
+    pub(super) fn lane(number: u64) -> u8 {
+        (number % 2) as u8
+    }
+
+    /// The number of the closed segment.
+    pub(super) fn closed_number(&self) -> Option<u64> {
+        self.closed.as_ref().map(|segment| segment.number)
+    }
+
+    fn segment(&mut self, number: u64) -> Option<&mut Segment> {
+        if self.open.number == number {
+            return Some(&mut self.open);
+        }
+        self.closed.as_mut().filter(|segment| segment.number == number)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use tokio::sync::Semaphore;
+
+    use super::*;
+
+    fn edit(unsaved: &Arc<Unsaved>) -> UnsavedEdit {
+        UnsavedEdit {
+            author: Bytes::new(),
+            document: "notes".parse().unwrap(),
+            update: Bytes::new(),
+            unsaved: Arc::downgrade(unsaved),
+            number: unsaved.begin(),
+            _room: Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap(),
+        }
+    }
+
+    #[test]
+    fn a_barrier_covers_what_entered_before_it_and_waits_for_what_is_in_flight() {
+        let unsaved = Arc::new(Unsaved::default());
+        let mut segments = Segments::default();
+        let (a, b) = (segments.enter(), segments.enter());
+        segments.publish(a, 7, edit(&unsaved));
+        assert!(!segments.leave(a) && segments.has_work());
+        segments.close();
+        let c = segments.enter();
+        assert_ne!(Segments::lane(a), Segments::lane(c), "edits behind a barrier take the other connection");
+        assert!(segments.take_closed().is_none(), "one of its edits is in flight");
+        segments.publish(b, 7, edit(&unsaved));
+        assert!(segments.leave(b));
+        assert_eq!(segments.take_closed().map(|edits| edits.len()), Some(2));
+        assert!(segments.has_work() && segments.closed_number().is_none());
+        assert_eq!(unsaved.count(), 0, "an edit that is dropped is closed");
+    }
+}

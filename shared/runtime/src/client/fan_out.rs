@@ -1,0 +1,105 @@
+//! Commands for every primary.
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+
+use super::address::Address;
+use super::command::Command;
+use super::error::ClientError;
+use super::handle::Client;
+use shared::resp::Value;
+
+/// Number of keys that a node examines for one page of a scan.
+const SCAN_COUNT: i64 = 1_000;
+
+impl Client {
+    /// Sends a command to every primary at the same time. The replies have the order of the slot map.
+    ///
+    /// # Errors
+    ///
+    /// Each primary can fail on its own, as in [`Client::call`].
+    pub async fn each_primary(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
+        let map = self.slot_map();
+        let calls = map.shards().iter().map(|shard| async {
+            (shard.primary.clone(), self.call(command.clone().at(&shard.primary)).await)
+        });
+        join_all(calls).await
+    }
+
+    /// Number of keys in the cluster.
+    ///
+    /// # Errors
+    ///
+    /// A primary fails as in [`Client::call`], or its reply is not a count
+    /// ([`ClientError::UnexpectedReply`]).
+    pub async fn dbsize(&self) -> Result<u64, ClientError> {
+        let mut keys = 0;
+        for (_, answer) in self.each_primary(&Command::new("DBSIZE")).await {
+            let answer = answer?;
+            let count = answer.as_int().and_then(|count| u64::try_from(count).ok());
+            keys += count.ok_or_else(|| ClientError::unexpected("DBSIZE", &answer))?;
+        }
+        Ok(keys)
+    }
+
+    /// Scans all keys that match a glob pattern, node after node. As with `SCAN`, a key may come more than
+    /// once. A key that moves to another node during the scan may be missing.
+    pub fn scan(&self, pattern: &str) -> Scan {
+        let nodes = self.slot_map().shards().iter().map(|shard| shard.primary.clone()).rev().collect();
+        Scan { client: self.clone(), pattern: pattern.to_owned(), nodes, cursor: Bytes::from_static(b"0") }
+    }
+}
+
+/// A scan of all keys.
+#[derive(Debug)]
+pub struct Scan {
+    client: Client,
+    pattern: String,
+    /// Nodes that are still to be scanned. The last one is the current one.
+    nodes: Vec<Address>,
+    cursor: Bytes,
+}
+
+impl Scan {
+    /// The next page, which may be empty; `None` at the end.
+    ///
+    /// # Errors
+    ///
+    /// The node fails as in [`Client::call`], or its reply is not a page ([`ClientError::UnexpectedReply`]).
+    /// The next call asks for the same page again.
+    pub async fn next_page(&mut self) -> Result<Option<Vec<Bytes>>, ClientError> {
+        let Some(node) = self.nodes.last() else { return Ok(None) };
+        let command = Command::new("SCAN")
+            .arg(&self.cursor)
+            .arg("MATCH")
+            .arg(&self.pattern)
+            .arg("COUNT")
+            .int(SCAN_COUNT);
+        let answer = self.client.call(command.at(node)).await?;
+        let unexpected = ClientError::unexpected("SCAN", &answer);
+        let mut parts = answer.into_elements().unwrap_or_default().into_iter();
+        let (cursor, keys) =
+            match (parts.next().and_then(Value::into_bytes), parts.next().and_then(Value::into_elements)) {
+                (Some(cursor), Some(keys)) => (cursor, keys),
+                _ => return Err(unexpected),
+            };
+        if &cursor[..] == b"0" {
+            self.nodes.pop();
+        }
+        self.cursor = cursor;
+        Ok(Some(keys.into_iter().filter_map(Value::into_bytes).collect()))
+    }
+
+    /// All remaining keys in one list.
+    ///
+    /// # Errors
+    ///
+    /// The first error of [`Self::next_page`].
+    pub async fn all(mut self) -> Result<Vec<Bytes>, ClientError> {
+        let mut keys = Vec::new();
+        while let Some(page) = self.next_page().await? {
+            keys.extend(page);
+        }
+        Ok(keys)
+    }
+}

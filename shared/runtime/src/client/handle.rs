@@ -1,0 +1,168 @@
+//! The handle of a client.
+
+use std::sync::Arc;
+
+use super::command::{Command, Route};
+use super::config::ClientConfig;
+use super::core::{Core, FixedLane, Payload};
+use super::document::publisher::Publishers;
+use super::error::ClientError;
+use super::nodes::Lane;
+use super::slot_map::SlotMap;
+use super::subscription::{Hub, Kind, Subscription};
+use super::topology;
+use super::watch::Watches;
+use crate::time::{Instant, sleep};
+use shared::resp::Value;
+use shared::slot::Slot;
+
+/// A client. Its clones share its connections. They are closed when the last clone and the last subscription
+/// are dropped.
+///
+/// The client runs on the tokio runtime on which it was connected.
+#[derive(Debug, Clone)]
+pub struct Client {
+    core: Arc<Core>,
+    hub: Hub,
+    publishers: Arc<Publishers>,
+    watches: Arc<Watches>,
+}
+
+impl Client {
+    /// Connects to a cluster. Asks the seeds in their order, and again with growing waits, until one of them
+    /// knows the cluster.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Auth`] and [`ClientError::Encryption`] at once. Otherwise the last error, when
+    /// `call_deadline` has passed.
+    pub async fn connect(config: ClientConfig) -> Result<Client, ClientError> {
+        if let Some(encryption) = &config.encryption {
+            encryption.load().await.map_err(ClientError::Encryption)?;
+        }
+        let core = Core::start(config)?;
+        let deadline = Instant::now() + core.config.call_deadline;
+        let mut backoff = super::backoff::Backoff::new(core.config.backoff_min, core.config.backoff_max);
+        while let Err(error) = topology::refresh(&core).await {
+            let wait = core.next_wait(&mut backoff);
+            if matches!(error, ClientError::Auth { .. }) || Instant::now() + wait >= deadline {
+                return Err(error);
+            }
+            sleep(wait).await;
+        }
+        let hub = Hub::start(Arc::clone(&core));
+        let publishers = Arc::new(Publishers::new(Arc::clone(&core)));
+        Ok(Client { core, hub, publishers, watches: Arc::default() })
+    }
+
+    /// Connects like [`Client::connect`], to the address `redis://[USER:PASSWORD@]HOST:PORT,…` or
+    /// `rediss://…`, and with default settings.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Url`] if the address is malformed, and the errors of [`Client::connect`].
+    pub async fn connect_url(url: &str) -> Result<Client, ClientError> {
+        Client::connect(url.parse::<ClientConfig>()?).await
+    }
+
+    /// The configuration of this client. The nodes that it knows by now follow the seeds.
+    pub fn config(&self) -> ClientConfig {
+        let mut config = ClientConfig::clone(&self.core.config);
+        config.seeds.extend(self.slot_map().shards().iter().map(|shard| shard.primary.clone()));
+        config
+    }
+
+    /// Executes a command on the owner of its key. A command without a key goes to any primary.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if the login is refused,
+    /// [`ClientError::Deadline`] if no node executes the command in time. [`ClientError::Unknown`] if the
+    /// reply is lost and the command is not idempotent.
+    pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
+        let lane = if command.blocking_time().is_zero() { Lane::Calls } else { Lane::Blocking };
+        let delivered = self.core.deliver(&Payload::command(&command), &FixedLane(lane)).await?;
+        Ok(delivered.values.into_iter().next().unwrap_or(Value::Null))
+    }
+
+    /// Executes commands as one transaction (`MULTI` … `EXEC`) on the owner of `key`, in one round trip.
+    /// Returns their replies in order. If a command fails during the execution, its reply is an error.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Discarded`] if the server refuses to queue a command, [`ClientError::CrossSlot`] if a
+    /// command does not belong to the slot of `key`. Otherwise as for [`Client::call`].
+    pub async fn transaction(
+        &self,
+        key: impl AsRef<[u8]>,
+        commands: Vec<Command>,
+    ) -> Result<Vec<Value>, ClientError> {
+        let slot = Slot::of_key(key.as_ref());
+        let elsewhere = |command: &Command| {
+            !matches!(command.route(), Route::Any | Route::Slot(_))
+                || matches!(command.route(), Route::Slot(other) if *other != slot)
+        };
+        if self.slot_map().is_cluster() && commands.iter().any(elsewhere) {
+            return Err(ClientError::CrossSlot);
+        }
+        let payload = Payload::transaction(Route::Slot(slot), &commands);
+        Ok(self.core.deliver(&payload, &FixedLane(Lane::Calls)).await?.values)
+    }
+
+    /// Subscribes to a sharded channel, on the owner of its slot. Returns when the server has confirmed it.
+    /// Every message published from then on arrives.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
+    pub async fn subscribe_sharded(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
+        self.hub.subscribe(Kind::Sharded, channel.as_ref()).await
+    }
+
+    /// Subscribes to a normal channel, which reaches the whole cluster, on any node.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
+    pub async fn subscribe(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
+        self.hub.subscribe(Kind::Plain, channel.as_ref()).await
+    }
+
+    /// Subscribes to all normal channels whose names match a glob pattern, on any node.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
+    /// confirmed in time.
+    pub async fn psubscribe(&self, pattern: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
+        self.hub.subscribe(Kind::Pattern, pattern.as_ref()).await
+    }
+
+    /// The current slot map.
+    pub fn slot_map(&self) -> Arc<SlotMap> {
+        self.core.topology.map()
+    }
+
+    /// Updates the slot map now.
+    ///
+    /// # Errors
+    ///
+    /// The error of the last node that was asked, if no node returns a slot map.
+    pub async fn refresh(&self) -> Result<(), ClientError> {
+        topology::refresh(&self.core).await
+    }
+
+    pub(crate) fn core(&self) -> &Arc<Core> {
+        &self.core
+    }
+
+    pub(crate) fn watches(&self) -> &Watches {
+        &self.watches
+    }
+
+    pub(crate) fn publishers(&self) -> &Arc<Publishers> {
+        &self.publishers
+    }
+}

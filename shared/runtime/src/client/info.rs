@@ -1,0 +1,30 @@
+//! The reply to `INFO`: lines of the form `name:value`.
+
+use super::address::Address;
+use shared::resp::Value;
+
+/// The text of a reply to `INFO`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Info<'a>(&'a str);
+
+impl<'a> Info<'a> {
+    /// Returns `None` if the reply is no text, such as a refusal.
+    pub(crate) fn of(reply: &'a Value) -> Option<Info<'a>> {
+        reply.as_str().map(Info)
+    }
+
+    /// The value of a field.
+    pub(crate) fn field(self, name: &str) -> Option<&'a str> {
+        self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+    }
+
+    /// The `maxmemory-policy`, if it evicts keys. Section `memory` has it.
+    pub(crate) fn eviction(self) -> Option<&'a str> {
+        self.field("maxmemory_policy").filter(|policy| *policy != "noeviction")
+    }
+
+    /// The primary of a replica. Section `replication` has it.
+    pub(crate) fn primary(self) -> Option<Address> {
+        Some(Address::new(self.field("master_host")?, self.field("master_port")?.parse().ok()?))
+    }
+}

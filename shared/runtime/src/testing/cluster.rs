@@ -1,0 +1,197 @@
+//! A cluster of real servers: redis-server or our nodes. Both are formed with the same commands.
+
+use super::certificates::Certificates;
+use super::folder::TempFolder;
+use super::node::{Node, Program, TLS_PORT};
+use super::wire::Wire;
+use super::{binary, wait};
+use shared::limits::SLOTS;
+
+/// Options of every node. The short node timeout keeps tests of failures short.
+const OPTIONS: [&str; 4] = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
+
+/// A running cluster. When it is dropped, its processes are killed and its files removed.
+#[derive(Debug)]
+pub struct Cluster {
+    nodes: Vec<Node>,
+    primaries: usize,
+    folder: TempFolder,
+}
+
+impl Cluster {
+    /// Starts a cluster of the installed redis-server, and waits until it is ready. The primaries come first,
+    /// and then `replicas_each` replicas for each of them.
+    pub fn redis(primaries: usize, replicas_each: usize) -> Cluster {
+        Cluster::with_options(Program::Redis, primaries, replicas_each, &["--appendonly", "yes"])
+    }
+
+    /// Starts a cluster of our nodes, or of the [other server](binary::other_server), and waits until it is
+    /// ready.
+    pub fn ours(primaries: usize, replicas_each: usize) -> Cluster {
+        let program = if binary::other_server().is_some() { Program::Redis } else { Program::Ours };
+        Cluster::with_options(program, primaries, replicas_each, &["--appendonly", "yes"])
+    }
+
+    /// Starts a cluster whose nodes get these further options, `--NAME VALUE`.
+    pub fn with_options(
+        program: Program,
+        primaries: usize,
+        replicas_each: usize,
+        options: &[&str],
+    ) -> Cluster {
+        let folder = TempFolder::new("cluster");
+        let options = [&OPTIONS[..], options].concat();
+        let count = primaries * (1 + replicas_each);
+        let mut nodes: Vec<Node> =
+            (0..count).map(|_| Node::spawn_in(program, folder.path(), &options)).collect();
+        nodes.iter_mut().for_each(Node::wait_ready);
+        let cluster = Cluster { nodes, primaries, folder };
+        cluster.form();
+        cluster
+    }
+
+    /// Starts a cluster of our nodes in which every connection can be encrypted, and all between nodes are.
+    /// Clients need a certificate of the authority.
+    pub fn encrypted(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
+        let ([certificate, key], authority) = (certificates.issue_nameless("node"), certificates.authority());
+        let ports = ["--appendonly", "yes", "--tls-port", TLS_PORT];
+        let ways = ["--tls-cluster", "yes", "--tls-replication", "yes"];
+        let files =
+            ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
+        let options = [&ports[..], &ways, &files].concat();
+        Cluster::with_options(Program::Ours, primaries, replicas_each, &options)
+    }
+
+    /// A node. The first nodes are the primaries at the start.
+    pub fn node(&self, index: usize) -> &Node {
+        &self.nodes[index]
+    }
+
+    /// A node, to kill or start it.
+    pub fn node_mut(&mut self, index: usize) -> &mut Node {
+        &mut self.nodes[index]
+    }
+
+    /// Every node.
+    pub fn nodes(&self) -> &[Node] {
+        &self.nodes
+    }
+
+    /// The folder with the files of all nodes.
+    pub fn folder(&self) -> &TempFolder {
+        &self.folder
+    }
+
+    /// The addresses of all nodes, `127.0.0.1:PORT`.
+    pub fn addresses(&self) -> Vec<String> {
+        self.nodes.iter().map(Node::address).collect()
+    }
+
+    /// The URL of the first node, `redis://127.0.0.1:PORT`.
+    pub fn url(&self) -> String {
+        self.nodes[0].url()
+    }
+
+    /// The node that owns the slot of this key, as the first running node sees it.
+    pub fn owner_of(&self, key: &str) -> usize {
+        let slot = i64::from(shared::slot::Slot::of_key(key.as_bytes()).number());
+        let slots = self.wire().call(&["CLUSTER", "SLOTS"]).into_elements().expect("CLUSTER SLOTS");
+        let port = slots.iter().find_map(|range| match range.elements()? {
+            [from, to, owner, ..] if (from.as_int()?..=to.as_int()?).contains(&slot) => {
+                owner.elements()?.get(1)?.as_int()
+            }
+            _ => None,
+        });
+        self.nodes.iter().position(|node| Some(i64::from(node.port())) == port).expect("an owner of the slot")
+    }
+
+    /// Blocks until the cluster is ready. Every running node must report `cluster_state:ok`, know all nodes,
+    /// and have a link to each running one. Messages published earlier would not reach the other nodes.
+    pub fn wait_ok(&self) {
+        let dead = self.nodes.iter().filter(|node| node.process().is_none()).count();
+        for node in self.nodes.iter().filter(|node| node.process().is_some()) {
+            let mut wire = node.wire();
+            let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
+            wait::until("the cluster is ok", || {
+                let info = wire.call(&["CLUSTER", "INFO"]);
+                info.as_str().is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
+            });
+            wait::until("its links stand", || {
+                let nodes = wire.call(&["CLUSTER", "NODES"]);
+                nodes.as_str().is_some_and(|nodes| nodes.matches(" disconnected").count() <= dead)
+            });
+        }
+    }
+
+    /// Adds an empty primary without slots. Returns its index.
+    pub fn add_primary(&mut self, program: Program) -> usize {
+        let new = self.add_stranger(program);
+        meet(&mut self.nodes[new].wire(), self.nodes[0].port_to_meet());
+        self.wait_ok();
+        new
+    }
+
+    /// Starts a node that is not in the cluster yet. Returns its index.
+    pub fn add_stranger(&mut self, program: Program) -> usize {
+        let options = [&OPTIONS[..], &["--appendonly", "yes"]].concat();
+        self.nodes.push(Node::start_in(program, self.folder.path(), &options));
+        self.nodes.len() - 1
+    }
+
+    /// Starts a node on a copy of another node's files. Returns its index.
+    pub fn add_copy(&mut self, index: usize) -> usize {
+        let copy = self.nodes[index].copied_in(self.folder.path());
+        self.nodes.push(copy);
+        self.nodes.len() - 1
+    }
+
+    fn wire(&self) -> Wire {
+        self.nodes.iter().find(|node| node.process().is_some()).expect("a running node").wire()
+    }
+
+    fn form(&self) {
+        let mut wires: Vec<Wire> = self.nodes.iter().map(Node::wire).collect();
+        for (index, wire) in wires.iter_mut().enumerate() {
+            // The epochs differ from the start, so there are no collisions. Replicas take the epoch of their
+            // primary.
+            let _ = wire.call(&["CLUSTER", "SET-CONFIG-EPOCH", &(index + 1).to_string()]);
+            if index < self.primaries {
+                let from = SLOTS * index / self.primaries;
+                let to = SLOTS * (index + 1) / self.primaries - 1;
+                let answer = wire.call(&["CLUSTER", "ADDSLOTSRANGE", &from.to_string(), &to.to_string()]);
+                assert!(answer.is_ok(), "ADDSLOTSRANGE: {answer}");
+            }
+            if index > 0 {
+                meet(wire, self.nodes[0].port_to_meet());
+            }
+        }
+        self.wait_ok();
+        for index in self.primaries..self.nodes.len() {
+            let id = wires[index % self.primaries].call(&["CLUSTER", "MYID"]);
+            let id = id.as_str().expect("CLUSTER MYID").to_owned();
+            wait::until("a replica knows its primary", || {
+                wires[index].call(&["CLUSTER", "REPLICATE", &id]).is_ok()
+            });
+        }
+        for wire in &mut wires[self.primaries..] {
+            wait::until("a replica is in sync", || {
+                let info = wire.call(&["INFO", "replication"]);
+                info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
+            });
+        }
+        // The other nodes hear of a new replica only over the bus.
+        let replicas = self.nodes.len() - self.primaries;
+        for wire in &mut wires {
+            wait::until("all know the replicas", || {
+                let nodes = wire.call(&["CLUSTER", "NODES"]);
+                nodes.as_str().is_some_and(|nodes| nodes.matches("slave").count() == replicas)
+            });
+        }
+        self.wait_ok();
+    }
+}
+
+fn meet(wire: &mut Wire, port: u16) {
+    let answer = wire.call(&["CLUSTER", "MEET", "127.0.0.1", &port.to_string()]);
+    assert!(answer.is_ok(), "CLUSTER MEET: {answer}");
+}

@@ -1,0 +1,255 @@
+//! Tests the document client.
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use rustidocs_runtime::client::document::{DocumentClient, LogId, State};
+use rustidocs_runtime::client::{Client, Command, Event};
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Cluster, Node, TempFolder};
+use rustidocs_runtime::time::{Duration, Instant, timeout};
+use shared::limits::LOG_PAGE_ENTRIES;
+use shared::names::DocumentId;
+use shared::protocol::Message;
+
+use crate::support::{client, client_of, run};
+
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+fn notes() -> DocumentId {
+    "notes".parse().unwrap()
+}
+
+async fn saved(document_client: &DocumentClient) {
+    timeout(TIMEOUT, document_client.saved()).await.expect("saved in time");
+    assert_eq!(document_client.unsaved_edits(), 0);
+}
+
+#[test]
+fn an_edit_is_in_the_log_on_the_channel_and_saved() {
+    let cluster = Cluster::redis(3, 0);
+    run(async {
+        let (writer, reader) = (client(&cluster).await, client(&cluster).await);
+        let mut opened = DocumentClient::open(&reader, &notes()).await.unwrap();
+        assert_eq!((opened.content.state, opened.content.entries.len()), (None, 0));
+
+        let document_client = DocumentClient::new(&writer, &notes());
+        let id = document_client.publish(&b"edit"[..]).await.unwrap();
+        saved(&document_client).await;
+        let Some(Event::Message { payload, .. }) = opened.subscription.next().await else {
+            panic!("a message")
+        };
+        assert_eq!(Message::decode(&payload), Ok(Message::Update(b"edit")));
+        document_client.publish_awareness(b"who").await.unwrap();
+        let Some(Event::Message { payload, .. }) = opened.subscription.next().await else {
+            panic!("a message")
+        };
+        assert_eq!(Message::decode(&payload), Ok(Message::Awareness(b"who")));
+
+        let caught = opened.document_client.read_log_since(LogId::START).await.unwrap();
+        assert_eq!((caught.entries.len(), caught.entries[0].id, caught.position), (1, id, id));
+        assert_eq!(&caught.entries[0].update[..], b"edit");
+        assert!(opened.document_client.read_log_since(id).await.unwrap().entries.is_empty());
+    });
+}
+
+#[test]
+fn state_and_a_trimmed_log_catch_every_reader_up() {
+    let folder = TempFolder::new("alone");
+    let node = Node::redis(folder.path(), &[]);
+    run(async {
+        let client = client_of(&node).await;
+        let document_client = DocumentClient::new(&client, &notes());
+        let mut ids = Vec::new();
+        for n in 0..10 {
+            ids.push(document_client.publish(format!("edit {n}")).await.unwrap());
+        }
+        // Like a service that saves the document.
+        let state = Command::new("SET").key(notes().state_key()).arg(State::encode(ids[5], b"state"));
+        let trim = Command::new("XTRIM").key(notes().log_key()).arg("MINID").arg(ids[5].next().to_string());
+        client.transaction(notes().log_key(), vec![state, trim]).await.unwrap();
+
+        let caught = document_client.load().await.unwrap();
+        assert_eq!(caught.state.map(|state| state.update), Some("state".into()));
+        assert_eq!(caught.entries.iter().map(|entry| entry.id).collect::<Vec<_>>(), ids[6..]);
+        let behind = document_client.read_log_since(ids[2]).await.unwrap();
+        assert_eq!((behind.state.is_some(), behind.entries.len(), behind.position), (true, 4, ids[9]));
+        let near = document_client.read_log_since(ids[7]).await.unwrap();
+        assert_eq!((near.state.is_some(), near.entries.len()), (false, 2));
+        assert_eq!(document_client.load_state().await.unwrap().map(|state| state.covers), Some(ids[5]));
+    });
+}
+
+#[test]
+fn a_log_of_many_pages_is_read_whole_while_a_saver_trims_it() {
+    let folder = TempFolder::new("alone");
+    let node = Node::redis(folder.path(), &[]);
+    run(async {
+        let client = client_of(&node).await;
+        let document_client = DocumentClient::new(&client, &notes());
+        const EDITS: usize = 5 * LOG_PAGE_ENTRIES + 7;
+        let mut publishing: FuturesUnordered<_> =
+            (0..EDITS).map(|n| document_client.publish(n.to_string())).collect();
+        let mut ids = Vec::new();
+        while let Some(id) = publishing.next().await {
+            ids.push(id.unwrap());
+        }
+        drop(publishing);
+        ids.sort();
+        assert_eq!(document_client.load().await.unwrap().entries.len(), EDITS);
+
+        let saver = tokio::spawn({
+            let (client, ids) = (client.clone(), ids.clone());
+            async move {
+                for covered in ids.iter().step_by(500) {
+                    let state =
+                        Command::new("SET").key(notes().state_key()).arg(State::encode(*covered, b"s"));
+                    let trim = Command::new("XTRIM")
+                        .key(notes().log_key())
+                        .arg("MINID")
+                        .arg(covered.next().to_string());
+                    client.transaction(notes().log_key(), vec![state, trim]).await.unwrap();
+                }
+            }
+        });
+        while !saver.is_finished() {
+            let caught = document_client.load().await.unwrap();
+            let covers = caught.state.map_or(LogId::START, |state| state.covers);
+            let behind: Vec<LogId> = ids.iter().copied().filter(|id| *id > covers).collect();
+            assert_eq!(caught.entries.iter().map(|entry| entry.id).collect::<Vec<_>>(), behind);
+        }
+    });
+}
+
+#[test]
+fn twenty_thousand_edits_are_published_and_saved_in_order_of_a_second() {
+    let cluster = Cluster::redis(3, 0);
+    run(async {
+        let client = client(&cluster).await;
+        let document_client = DocumentClient::new(&client, &notes());
+        let started = Instant::now();
+        let mut publishing: FuturesUnordered<_> =
+            (0..20_000).map(|n| document_client.publish(format!("edit {n}"))).collect();
+        while let Some(id) = publishing.next().await {
+            id.unwrap();
+        }
+        saved(&document_client).await;
+        let length = client.call(Command::new("XLEN").key(notes().log_key())).await.unwrap();
+        assert_eq!(length.as_int(), Some(20_000));
+        // This is a debug build on a busy machine. The docs of `client` have the figure of a release build.
+        assert!(started.elapsed() < TIMEOUT, "{:?}", started.elapsed());
+    });
+}
+
+#[test]
+fn saved_waits_for_a_replica() {
+    let cluster = Cluster::redis(3, 1);
+    run(async {
+        let client = client(&cluster).await;
+        assert_eq!(
+            client.saved_meaning().await.unwrap().to_string(),
+            "on a replica, and on the disk of its primary soon after (appendfsync everysec)"
+        );
+        let document_client = DocumentClient::new(&client, &notes());
+        document_client.publish(&b"first"[..]).await.unwrap();
+        saved(&document_client).await;
+        // The replica of the document's shard is stopped, so published edits are not saved.
+        let replica = 3 + cluster.owner_of("doc:{notes}");
+        cluster.node(replica).process().unwrap().pause();
+        document_client.publish(&b"second"[..]).await.unwrap();
+        assert!(timeout(Duration::from_millis(700), document_client.saved()).await.is_err());
+        // Meanwhile edits continue, because a blocked barrier does not delay them.
+        let started = Instant::now();
+        document_client.publish(&b"third"[..]).await.unwrap();
+        assert!(started.elapsed() < Duration::from_millis(400), "{:?}", started.elapsed());
+        cluster.node(replica).process().unwrap().resume();
+        saved(&document_client).await;
+    });
+}
+
+#[test]
+fn edits_that_a_killed_primary_forgot_are_published_again() {
+    // Without an append-only log, a restarted primary has lost everything.
+    let mut cluster = Cluster::with_options(Program::Redis, 3, 1, &[]);
+    run(async {
+        let client = client(&cluster).await;
+        let document_client = DocumentClient::new(&client, &notes());
+        let owner = cluster.owner_of("doc:{notes}");
+        // While the replica is stopped, edits are published but not saved.
+        cluster.node(3 + owner).process().unwrap().pause();
+        for n in 0..100 {
+            document_client.publish(n.to_string()).await.unwrap();
+        }
+        assert_eq!(document_client.unsaved_edits(), 100);
+        cluster.node_mut(owner).kill();
+        cluster.node_mut(owner).start();
+        cluster.node(3 + owner).process().unwrap().resume();
+        saved(&document_client).await;
+        let entries = document_client.load().await.unwrap().entries;
+        let mut there: Vec<u32> = entries
+            .iter()
+            .map(|entry| String::from_utf8(entry.update.to_vec()).unwrap().parse().unwrap())
+            .collect();
+        there.sort_unstable();
+        there.dedup();
+        assert_eq!(there, (0..100).collect::<Vec<_>>());
+    });
+}
+
+/// Tests a barrier that comes too late. A barrier covers only the writes of its own connection. On a new
+/// connection it would be answered at once, and would prove nothing.
+#[test]
+fn a_barrier_on_a_new_connection_saves_nothing() {
+    let cluster = Cluster::redis(3, 1);
+    run(async {
+        let client = client(&cluster).await;
+        let document_client = DocumentClient::new(&client, &notes());
+        let owner = cluster.owner_of("doc:{notes}");
+        let mut wire = cluster.node(owner).wire();
+        cluster.node(3 + owner).process().unwrap().pause();
+        // The barrier of the first edit blocks one connection, so the second edit uses the other one.
+        document_client.publish(&b"first"[..]).await.unwrap();
+        let listed = |wire: &mut rustidocs_runtime::testing::Wire, what: &str| {
+            let list = wire.call(&["CLIENT", "LIST"]);
+            let line = list.as_str().unwrap().lines().find(|line| line.contains(what)).map(str::to_owned);
+            line.map(|line| line.split(' ').next().unwrap().trim_start_matches("id=").to_owned())
+        };
+        rustidocs_runtime::testing::wait::until("a barrier blocks", || {
+            listed(&mut wire, "cmd=wait").is_some()
+        });
+        document_client.publish(&b"second"[..]).await.unwrap();
+        // That connection is lost, and the server loses the edit that came over it.
+        let other = listed(&mut wire, "cmd=exec").unwrap();
+        assert_eq!(wire.call(&["CLIENT", "KILL", "ID", &other]).as_int(), Some(1));
+        assert_eq!(wire.call(&["XTRIM", &notes().log_key(), "MAXLEN", "1"]).as_int(), Some(1));
+        assert_eq!(wire.call(&["XTRIM", &notes().log_key(), "MAXLEN", "0"]).as_int(), Some(1));
+        cluster.node(3 + owner).process().unwrap().resume();
+        saved(&document_client).await;
+        let entries = document_client.load().await.unwrap().entries;
+        assert_eq!(entries.iter().map(|entry| &entry.update[..]).collect::<Vec<_>>(), [b"second"]);
+    });
+}
+
+#[test]
+fn two_clients_of_one_document_see_the_same_log_and_all_messages() {
+    let cluster = Cluster::redis(3, 0);
+    run(async {
+        let clients: Vec<Client> = vec![client(&cluster).await, client(&cluster).await];
+        let mut opened = Vec::new();
+        for client in &clients {
+            opened.push(DocumentClient::open(client, &notes()).await.unwrap());
+        }
+        for n in 0..50 {
+            for one in &opened {
+                one.document_client.publish(format!("{n}")).await.unwrap();
+            }
+        }
+        for one in &mut opened {
+            for _ in 0..100 {
+                assert!(matches!(one.subscription.next().await, Some(Event::Message { .. })));
+            }
+            assert_eq!(one.subscription.try_next(), None);
+            saved(&one.document_client).await;
+            assert_eq!(one.document_client.load().await.unwrap().entries.len(), 100);
+        }
+    });
+}

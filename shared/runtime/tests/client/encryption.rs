@@ -1,0 +1,163 @@
+//! Encrypted connections: the streams themselves, and the client with `rediss://`.
+
+use std::path::Path;
+
+use bytes::BytesMut;
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::net::{Interest, TcpListener, TcpStream};
+use rustidocs_runtime::ready;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::{Certificates, Node, TempFolder, ports};
+use rustidocs_runtime::time::{Duration, timeout};
+use rustidocs_runtime::tls::pem::{Authorities, Identity};
+use rustidocs_runtime::tls::{ClientCertificates, ClientTls, ServerNames, ServerTls, Versions};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::support::run;
+
+fn identity([certificate, key]: [String; 2]) -> Identity {
+    Identity::read(Path::new(&certificate), Path::new(&key)).unwrap()
+}
+
+/// Both ends of a connection whose server has this certificate.
+async fn pair(certificates: &Certificates, server: [String; 2]) -> (TcpStream, TcpStream) {
+    let authorities = Authorities::read(Path::new(&certificates.authority())).unwrap();
+    let ignored = ClientCertificates::Ignored;
+    let server = ServerTls::new(&identity(server), &ignored, &Versions::default(), &[]).unwrap();
+    let client = ClientTls::new(&authorities, None, ServerNames::Checked).unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let to = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let (from, _) = listener.accept().await.unwrap();
+    (to.with_client_tls(&client, "localhost").unwrap(), from.with_server_tls(&server).unwrap())
+}
+
+/// Sends everything back, in the way of the pipelines of the client.
+async fn echo(stream: TcpStream) {
+    let (mut input, mut output) = (BytesMut::new(), Vec::new());
+    loop {
+        let written = ready::write(&stream, &output).unwrap();
+        output.drain(..written);
+        match ready::read(&stream, &mut input) {
+            Ok(true) => output.extend_from_slice(&input.split()),
+            Ok(false) => {
+                let writes = if output.is_empty() { Interest::READABLE } else { Interest::WRITABLE };
+                stream.ready(Interest::READABLE | writes).await.unwrap();
+            }
+            // The other side has ended.
+            Err(_) if output.is_empty() => return,
+            Err(_) => stream.writable().await.unwrap(),
+        }
+    }
+}
+
+#[test]
+fn every_byte_arrives_in_order_whatever_the_sizes() {
+    let folder = TempFolder::new("streams");
+    let certificates = Certificates::new(folder.path(), "ours");
+    let issued = certificates.issue("node");
+    run(async {
+        let (mut client, server) = pair(&certificates, issued).await;
+        let echoing = tokio::spawn(echo(server));
+        let seed = rustidocs_runtime::rng::random_u64();
+        println!("seed {seed}");
+        let mut rng = Rng::from_seed(seed);
+        let sent: Vec<u8> = (0..8_000_000).map(|_| rng.next_u64() as u8).collect();
+        let mut received = Vec::new();
+        {
+            let (mut reader, mut writer) = client.split();
+            let write = async {
+                let mut rest = &sent[..];
+                while !rest.is_empty() {
+                    let longest = 1 << rng.below(20);
+                    let size = (1 + rng.below(longest) as usize).min(rest.len());
+                    writer.write_all(&rest[..size]).await.unwrap();
+                    rest = &rest[size..];
+                }
+            };
+            let read = async {
+                while received.len() < sent.len() {
+                    assert!(reader.read_buf(&mut received).await.unwrap() > 0);
+                }
+            };
+            timeout(Duration::from_secs(60), async { tokio::join!(write, read) }).await.unwrap();
+        }
+        assert!(received == sent, "the bytes differ");
+        client.shutdown().await.unwrap();
+        echoing.await.unwrap();
+        assert_eq!(client.read(&mut [0; 10]).await.unwrap(), 0);
+    });
+}
+
+#[test]
+fn a_reply_that_came_before_a_write_failed_is_read() {
+    let folder = TempFolder::new("streams");
+    let certificates = Certificates::new(folder.path(), "ours");
+    let issued = certificates.issue("node");
+    run(async {
+        let (mut client, mut server) = pair(&certificates, issued).await;
+        let (shaken, agreed) = tokio::join!(client.handshake(), server.handshake());
+        shaken.and(agreed).unwrap();
+        // The server reads nothing, so a part of the last record waits here.
+        let data = [0; 16 * 1024];
+        while client.try_write(&data).is_ok() {}
+        server.write_all(b"reply").await.unwrap();
+        drop(server);
+        timeout(Duration::from_secs(60), client.writable()).await.unwrap().unwrap();
+        assert_ne!(client.try_write(&data).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+        let mut reply = BytesMut::new();
+        assert!(ready::read(&client, &mut reply).unwrap());
+        assert_eq!(reply[..], b"reply"[..]);
+    });
+}
+
+#[test]
+fn a_certificate_for_another_host_is_refused_on_both_sides() {
+    let folder = TempFolder::new("streams");
+    let certificates = Certificates::new(folder.path(), "ours");
+    let nameless = certificates.issue_nameless("nameless");
+    run(async {
+        let (mut client, mut server) = pair(&certificates, nameless).await;
+        let (refused, told) = tokio::join!(client.handshake(), server.handshake());
+        let (refused, told) = (refused.unwrap_err().to_string(), told.unwrap_err().to_string());
+        assert!(refused.contains("certificate not valid for name"), "{refused}");
+        assert!(told.contains("fatal alert"), "{told}");
+    });
+}
+
+#[test]
+fn the_client_speaks_to_servers_of_others_and_to_ours() {
+    let folder = TempFolder::new("rediss");
+    let certificates = Certificates::new(folder.path(), "ours");
+    let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
+    for program in [Program::Redis, Program::Ours] {
+        let port = ports::free_port().to_string();
+        let tls = ["--tls-port", &port, "--tls-cert-file", &certificate, "--tls-key-file", &key];
+        let _node =
+            Node::start_in(program, folder.path(), &[&tls[..], &["--tls-ca-cert-file", &authority]].concat());
+        let url = format!("rediss://127.0.0.1:{port}?ssl_ca_certs={authority}");
+        let with_certificate = format!("{url}&ssl_certfile={certificate}&ssl_keyfile={key}");
+        run(async {
+            let client = Client::connect_url(&with_certificate).await.unwrap();
+            let mut subscription = client.subscribe("news").await.unwrap();
+            let value = vec![b'x'; 3_000_000];
+            client.call(Command::new("SET").key("k").arg(&value)).await.unwrap();
+            let found = client.call(Command::new("GET").key("k")).await.unwrap();
+            assert!(found.as_bytes().is_some_and(|found| *found == value));
+            client.call(Command::new("PUBLISH").arg("news").arg("hello")).await.unwrap();
+            assert!(timeout(Duration::from_secs(10), subscription.next()).await.unwrap().is_some());
+
+            let missing = Client::connect_url(&format!("{url}.missing")).await.unwrap_err();
+            assert!(
+                matches!(&missing, ClientError::Encryption(why) if why.contains(".missing")),
+                "{missing}"
+            );
+            let mut config: rustidocs_runtime::client::ClientConfig = url.parse().unwrap();
+            config.call_deadline = Duration::from_secs(1);
+            let refused = Client::connect(config).await.unwrap_err().to_string();
+            // redis-server may close the connection before its reason can be read.
+            let has_reason = refused.contains("CertificateRequired");
+            assert!(has_reason || program == Program::Redis, "{refused}");
+        });
+    }
+}

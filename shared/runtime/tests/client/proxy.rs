@@ -1,0 +1,95 @@
+//! A proxy that breaks connections at the worst moment: after a command was executed, and before its reply
+//! arrives.
+
+use std::sync::Arc;
+
+use rustidocs_runtime::net::{TcpListener, TcpStream};
+use rustidocs_runtime::time::{Duration, sleep};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Mutex;
+
+/// Passes bytes between clients and a server. It has its own port.
+pub(crate) struct Proxy {
+    port: u16,
+    /// If a client sends this word, its connection is closed after the server has executed the command, and
+    /// before the client gets the reply.
+    fatal: Arc<Mutex<Option<String>>>,
+    /// If a client sends this word, the replies on its connection trickle from then on.
+    slow: Arc<Mutex<Option<String>>>,
+}
+
+/// Time between two bytes of a trickling reply.
+const TRICKLE: Duration = Duration::from_millis(5);
+
+impl Proxy {
+    pub(crate) async fn start(server: u16) -> Proxy {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let (fatal, slow) = (Arc::new(Mutex::new(None)), Arc::new(Mutex::new(None)));
+        let proxy = Proxy { port, fatal: Arc::clone(&fatal), slow: Arc::clone(&slow) };
+        tokio::spawn(async move {
+            while let Ok((client, _)) = listener.accept().await {
+                let server = TcpStream::connect(("127.0.0.1", server)).await.unwrap();
+                tokio::spawn(pass(client, server, Arc::clone(&fatal), Arc::clone(&slow)));
+            }
+        });
+        proxy
+    }
+
+    pub(crate) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.port)
+    }
+
+    /// Closes the next connection on which this word is sent, before the reply arrives.
+    pub(crate) fn swallow_answers_to(&self, word: &str) {
+        *self.fatal.try_lock().unwrap() = Some(word.to_owned());
+    }
+
+    /// Sends the reply byte by byte on the next connection on which this word is sent.
+    pub(crate) fn trickle_answers_to(&self, word: &str) {
+        *self.slow.try_lock().unwrap() = Some(word.to_owned());
+    }
+}
+
+/// Returns true once if the bytes contain the word.
+async fn taken(word: &Mutex<Option<String>>, bytes: &[u8]) -> bool {
+    let sent = String::from_utf8_lossy(bytes);
+    word.lock().await.take_if(|word| sent.contains(&format!("\r\n{word}\r\n"))).is_some()
+}
+
+async fn pass(
+    mut client: TcpStream,
+    mut server: TcpStream,
+    fatal: Arc<Mutex<Option<String>>>,
+    slow: Arc<Mutex<Option<String>>>,
+) {
+    let (mut up, mut down) = ([0; 4_096], [0; 4_096]);
+    let mut trickles = false;
+    loop {
+        tokio::select! {
+            read = client.read(&mut up) => {
+                let Ok(bytes @ 1..) = read else { return };
+                if server.write_all(&up[..bytes]).await.is_err() {
+                    return;
+                }
+                trickles |= taken(&slow, &up[..bytes]).await;
+                if taken(&fatal, &up[..bytes]).await {
+                    // The reply shows that the server has executed the command.
+                    let _ = server.read(&mut down).await;
+                    return;
+                }
+            }
+            read = server.read(&mut down) => {
+                let Ok(bytes @ 1..) = read else { return };
+                for piece in down[..bytes].chunks(if trickles { 1 } else { bytes }) {
+                    if client.write_all(piece).await.is_err() {
+                        return;
+                    }
+                    if trickles {
+                        sleep(TRICKLE).await;
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! Tools for the data in a sheet.
+//!
+//! - [`table`]: ranges with named columns. `totals`: total rows. [`filter`]: row filters.
+//! - [`names`]: named ranges. [`notes`]: cell notes. [`validation`]: drop-down lists.
+//! - [`search`]: find and replace. `series`: autofill.
+
+pub mod filter;
+pub mod names;
+pub mod notes;
+pub mod search;
+pub(crate) mod series;
+pub mod table;
+pub(crate) mod totals;
+pub mod validation;

@@ -1,0 +1,184 @@
+//! Tables: ranges with a name, whose first row names their columns. Formulas refer to them as in
+//! `SUM(Costs[Price])`, see [`structured`](crate::formula::structured).
+//!
+//! A table is stored among the names, as `=TABLE(cells,totals,"style","colour")`. So it follows inserted,
+//! sorted and moved rows as a name does, and people edit it in the list of names.
+
+use std::collections::HashSet;
+
+use crate::formula::scan::{Piece, scan};
+use crate::formula::stored;
+use crate::style::{Border, BorderLine, Borders, mixed, rgb};
+use crate::{Cell, CellRange, Sheet, Style, Workbook, format, formula};
+
+const START: &str = "=TABLE(";
+
+/// A table at its current position.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Table {
+    /// Its name.
+    pub name: String,
+    /// Its cells, with the row of headings and that of totals.
+    pub range: CellRange,
+    /// True if its last row has totals.
+    pub has_totals: bool,
+    /// Name of its style in ECMA-376, such as `TableStyleMedium2`. It is empty for none.
+    pub style: String,
+    /// The colour of that style, `#rrggbb`.
+    pub color: String,
+    /// Names of its columns. All are different.
+    pub columns: Vec<String>,
+}
+
+impl Table {
+    /// Returns its rows without headings and totals. `None` if it has no others.
+    pub fn data(&self) -> Option<CellRange> {
+        let last_row = self.range.last_row.checked_sub(usize::from(self.has_totals))?;
+        (self.range.first_row < last_row).then_some(CellRange {
+            first_row: self.range.first_row + 1,
+            last_row,
+            ..self.range
+        })
+    }
+
+    /// Returns the position of a column in the sheet. Upper and lower case are the same.
+    pub fn column(&self, name: &str) -> Option<usize> {
+        let is_same = |own: &String| {
+            own.chars().flat_map(char::to_lowercase).eq(name.chars().flat_map(char::to_lowercase))
+        };
+        Some(self.range.first_col + self.columns.iter().position(is_same)?)
+    }
+
+    /// Returns the formula of its name, in stored form.
+    pub(crate) fn stored(&self, sheet: &Sheet) -> Option<String> {
+        let (cells, totals) =
+            (formula::refer(sheet, self.range, true, true)?, if self.has_totals { "TRUE" } else { "FALSE" });
+        let plain = |text: &str| text.replace(|c: char| !c.is_alphanumeric() && c != '#', "");
+        Some(format!("{START}{cells},{totals},\"{}\",\"{}\")", plain(&self.style), plain(&self.color)))
+    }
+
+    fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, Table)> {
+        text.get(..START.len()).filter(|start| start.eq_ignore_ascii_case(START))?;
+        let [_, stored::Piece::Reference(cells), stored::Piece::Text(rest)] = stored::pieces(text)[..] else {
+            return None;
+        };
+        let mut whole = String::new();
+        cells.write(&mut whole);
+        let (sheet, range) = formula::referred(&whole, workbook)?;
+        let mut words =
+            rest.trim_end_matches(')').split(',').skip(1).map(|word| word.trim_matches([' ', '"']));
+        let mut word = || words.next().unwrap_or_default().to_owned();
+        let (has_totals, style, color) = (word().eq_ignore_ascii_case("TRUE"), word(), word());
+        Some((
+            sheet,
+            Table { name: name.to_owned(), range, has_totals, style, color, columns: columns(sheet, range) },
+        ))
+    }
+
+    /// Returns the style of the cells in a row of the table.
+    fn style_of(&self, row: usize) -> Option<Style> {
+        let color = rgb(&self.color)?;
+        let kind = self.style.strip_prefix("TableStyle")?;
+        let number: usize = kind.trim_start_matches(char::is_alphabetic).parse().ok()?;
+        let (is_light, group) = (kind.starts_with("Light"), number.saturating_sub(1) / 7);
+        let tint = |share| Some(mixed(color, [255; 3], share));
+        let line = |line| Some(Border { line, color: tint(0.0) });
+        let usual = Style::default();
+        Some(if row == self.range.first_row {
+            match (is_light, group) {
+                (true, 0 | 2) => Style {
+                    bold: true,
+                    borders: Borders { bottom: line(BorderLine::Thin), ..Borders::default() },
+                    ..usual
+                },
+                (false, 3) => Style { bold: true, fill: tint(0.8), ..usual },
+                _ => Style { bold: true, fill: tint(0.0), color: Some("#ffffff".to_owned()), ..usual },
+            }
+        } else if self.has_totals && row == self.range.last_row {
+            Style {
+                bold: true,
+                borders: Borders { top: line(BorderLine::Double), ..Borders::default() },
+                ..usual
+            }
+        } else {
+            let is_band = (row - self.range.first_row) % 2 == 1;
+            match (is_light, group) {
+                (true, 1) => Style {
+                    borders: Borders { bottom: line(BorderLine::Thin), ..Borders::default() },
+                    ..usual
+                },
+                (false, 1 | 3) => Style { fill: tint(if is_band { 0.6 } else { 0.8 }), ..usual },
+                _ => Style { fill: tint(0.8).filter(|_| is_band), ..usual },
+            }
+        })
+    }
+}
+
+/// Returns the names of the columns. An empty or repeated heading gets a number, as in other programs.
+fn columns(sheet: &Sheet, range: CellRange) -> Vec<String> {
+    let mut taken = HashSet::new();
+    let name = |(col, number): (usize, usize)| {
+        let heading = match sheet.cell_at(range.first_row, col) {
+            Some(Cell::Text(text)) => text.chars().take(255).collect(),
+            Some(Cell::Number(number)) => format::exact(*number),
+            _ => format!("Column{number}"),
+        };
+        let numbered =
+            std::iter::once(heading.clone()).chain((2..).map(|number| format!("{heading}{number}")));
+        numbered.into_iter().find(|name| taken.insert(name.to_lowercase())).unwrap_or_default()
+    };
+    (range.first_col..=range.last_col).zip(1..).take(shared::limits::TABLE_COLS_MAX).map(name).collect()
+}
+
+impl Sheet {
+    /// Returns its tables.
+    pub fn tables(&self) -> &[Table] {
+        &self.tables
+    }
+
+    /// Returns the style that a table gives to a cell. It is weaker than the cell's own one.
+    pub fn table_style(&self, (row, col): (usize, usize)) -> Option<Style> {
+        self.tables.iter().find(|table| table.range.contains((row, col)))?.style_of(row)
+    }
+}
+
+impl Workbook {
+    /// Returns the table with this name, and its sheet. Upper and lower case are the same.
+    pub fn table(&self, name: &str) -> Option<(&Sheet, &Table)> {
+        let mut all =
+            self.sheets().iter().flat_map(|sheet| sheet.tables.iter().map(move |table| (sheet, table)));
+        all.find(|(_, table)| {
+            table.name.chars().flat_map(char::to_lowercase).eq(name.chars().flat_map(char::to_lowercase))
+        })
+    }
+
+    /// Returns the names as people edit them. A table is shown as its cells, with its headings.
+    pub fn listed_names(&self) -> impl Iterator<Item = (&str, String)> {
+        self.names().map(|(name, shown)| {
+            let cells = self.table(name).and_then(|(sheet, it)| formula::refer(sheet, it.range, true, true));
+            (name, cells.map_or(shown, |cells| formula::show(&format!("={cells}"), self, None)))
+        })
+    }
+
+    /// Returns the cells of a sheet that a name with this beginning stands for, such as `Print_Area`.
+    pub fn named_in(&self, sheet: &Sheet, beginning: &str) -> Option<CellRange> {
+        let mut names = self.names().filter(|(name, _)| name.starts_with(beginning));
+        names.find_map(|(_, shown)| match &scan(shown.trim_start_matches('=')).ok()?[..] {
+            [Piece::Reference { sheet: Some(name), target, .. }] if name == sheet.name() => {
+                Some(CellRange::from(target))
+            }
+            _ => None,
+        })
+    }
+
+    /// Finds the positions and the columns of all tables, after names, lines or cells have changed.
+    pub(crate) fn place_tables(&mut self) {
+        let all = self.names.iter().filter_map(|(name, text)| Table::read(name, text, self));
+        let all: Vec<_> =
+            all.take(shared::limits::TABLES_MAX).map(|(sheet, table)| (sheet.id.clone(), table)).collect();
+        self.sheets_mut().iter_mut().for_each(|sheet| sheet.tables.clear());
+        for (id, table) in all {
+            self.sheet_mut(&id).into_iter().for_each(|sheet| sheet.tables.push(table.clone()));
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! A sheet document as a window or a service uses it. Its workbook follows every change.
+
+pub mod changes;
+pub mod genesis;
+pub(crate) mod growth;
+pub(crate) mod observed;
+pub(crate) mod read;
+pub(crate) mod torn;
+pub(crate) mod undo_stacks;
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustidocs_document::Kind;
+use rustidocs_document::guard::{Applied, Broken, Document};
+use rustidocs_document::undo::Direction;
+use rustidocs_document::update::BadUpdate;
+use shared::protocol::state_vector::ClientId;
+use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
+
+use super::entry::InputContext;
+use super::workbook::Workbook;
+use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
+use changes::{Change, Edit};
+use genesis::genesis;
+use observed::{Others, Sink};
+use torn::NewOrder;
+use undo_stacks::{AuthorId, UndoStacks};
+
+/// A sheet document with its workbook.
+pub struct SheetDocument {
+    pub(super) document: Document,
+    pub(super) sheets: MapRef,
+    pub(super) names: MapRef,
+    pub(super) notes: MapRef,
+    pub(super) validations: MapRef,
+    others: Others,
+    pub(super) workbook: Workbook,
+    touched: Sink,
+    /// A sort or a move of others whose last update is still missing.
+    new_order: Option<NewOrder>,
+    pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
+}
+
+impl SheetDocument {
+    /// Makes a document with an empty first sheet. For `client`, see [`Document::new`].
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate::Engine`] if the merge engine fails to set up the first sheet.
+    pub fn new(client: ClientId) -> Result<SheetDocument, BadUpdate> {
+        SheetDocument::of(Document::new(Kind::Sheet, client))
+    }
+
+    /// Loads a document from a snapshot.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
+    /// snapshot is incomplete or the merge engine fails.
+    pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, BadUpdate> {
+        SheetDocument::of(Document::load(Kind::Sheet, client, snapshot)?)
+    }
+
+    /// Makes a sheet document from a document of kind sheet. A missing first sheet is added with the update
+    /// [`genesis`]. It need not be published, because everybody makes the same bytes.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the first sheet cannot be added. It is [`BadUpdate::Engine`] if the document is
+    /// broken or a transaction on it is still open.
+    pub fn of(mut document: Document) -> Result<SheetDocument, BadUpdate> {
+        document.apply(&genesis())?;
+        let broken = |Broken| BadUpdate::Engine;
+        let (sheets, others) = {
+            let mut txn = document.doc().try_transact_mut().map_err(|_| BadUpdate::Engine)?;
+            let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
+            (txn.get_or_insert_map(SHEETS), others)
+        };
+        let workbook = Workbook::read(&document).map_err(broken)?;
+        let touched = observed::observe(&sheets, &others);
+        let roots = [NAMES, NOTES, VALIDATIONS].into_iter().zip(&others);
+        let undo_stacks = UndoStacks::observe(roots.chain([(SHEETS, &sheets)]));
+        let [names, notes, validations] = others.clone();
+        Ok(SheetDocument {
+            document,
+            sheets,
+            names,
+            notes,
+            validations,
+            others,
+            workbook,
+            touched,
+            new_order: None,
+            undo_stacks,
+        })
+    }
+
+    /// Returns the underlying document.
+    pub fn document(&self) -> &Document {
+        &self.document
+    }
+
+    /// Returns the current workbook.
+    pub fn workbook(&self) -> &Workbook {
+        &self.workbook
+    }
+
+    /// Sets the input context. It decides how typed text is read, and how values are shown for editing.
+    pub fn set_input_context(&mut self, context: InputContext) {
+        self.workbook.set_input_context(context);
+    }
+
+    /// Applies updates of others in one transaction. Returns the changes, and the result of each update.
+    ///
+    /// # Errors
+    ///
+    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
+    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Change>, Vec<Result<Applied, BadUpdate>>) {
+        let results = self.document.apply_all(updates);
+        if self.document.is_broken() {
+            return (Vec::new(), results);
+        }
+        let placed = std::mem::take(&mut self.touched.lock().placed);
+        let has_placed = !placed.is_empty();
+        NewOrder::record(&mut self.new_order, &self.workbook, placed);
+        let mut changes = self.follow().unwrap_or_default();
+        if let Some(mut order) = self.new_order.take() {
+            for sheet in order.repeating(&self.workbook).filter(|_| has_placed) {
+                self.undo_stacks.lock().reordered_twice(sheet);
+            }
+            if self.document.read(|txn| order.waits(|id| read::is_moving(txn, &self.sheets, id))) == Ok(true)
+            {
+                self.new_order = Some(order);
+            } else {
+                changes.extend(order.warnings(&self.workbook));
+            }
+        }
+        (changes, results)
+    }
+
+    /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
+    /// service has one for each person in a browser.
+    pub fn act_for(&mut self, author: AuthorId) {
+        let mut undo_stacks = self.undo_stacks.lock();
+        undo_stacks.end_step();
+        undo_stacks.author = author;
+    }
+
+    /// Returns two flags for an author: undo is possible, redo is possible.
+    pub fn undo_state(&self, author: AuthorId) -> (bool, bool) {
+        let can = |direction| self.undo_stacks.lock().can(author, direction);
+        (can(Direction::Undo), can(Direction::Redo))
+    }
+
+    /// Forgets the edits that an author could undo.
+    pub fn forget_author(&mut self, author: AuthorId) {
+        self.undo_stacks.lock().forget(author);
+    }
+
+    /// Returns true if there is an edit to undo.
+    pub fn can_undo(&self) -> bool {
+        let undo_stacks = self.undo_stacks.lock();
+        undo_stacks.can(undo_stacks.author, Direction::Undo)
+    }
+
+    /// Returns true if there is an edit to redo.
+    pub fn can_redo(&self) -> bool {
+        let undo_stacks = self.undo_stacks.lock();
+        undo_stacks.can(undo_stacks.author, Direction::Redo)
+    }
+
+    /// Changes the document. The results are added to `edit`, which may have earlier changes of the same
+    /// edit.
+    pub(super) fn change(
+        &mut self,
+        edit: &mut Edit,
+        change: impl FnOnce(&mut TransactionMut<'_>, &MapRef),
+    ) -> Result<(), Broken> {
+        let sheets = &self.sheets;
+        let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
+        edit.updates.extend(update);
+        edit.changes.extend(self.follow()?);
+        Ok(())
+    }
+
+    /// Starts a new edit, which is a new step of undo.
+    pub(super) fn begin(&mut self) -> Edit {
+        let mut undo_stacks = self.undo_stacks.lock();
+        if !undo_stacks.is_joining {
+            undo_stacks.end_step();
+        }
+        Edit::default()
+    }
+
+    /// Makes edits that nobody can undo.
+    pub(super) fn without_undo<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
+        let was_paused = std::mem::replace(&mut self.undo_stacks.lock().is_paused, true);
+        let outcome = edit(self);
+        self.undo_stacks.lock().is_paused = was_paused;
+        outcome
+    }
+
+    /// Updates the workbook after a transaction.
+    pub(super) fn follow(&mut self) -> Result<Vec<Change>, Broken> {
+        let touched = std::mem::take(&mut *self.touched.lock());
+        let (sheets, others, workbook) = (&self.sheets, &self.others, &mut self.workbook);
+        self.document.read(|txn| touched.read(txn, sheets, others, workbook))
+    }
+
+    /// Puts any formula into a cell, as another program could do.
+    #[cfg(feature = "testing")]
+    pub fn store_unchecked(&mut self, sheet: &str, key: &str, formula: &str) {
+        let cell = super::Cell::Formula(formula.into()).to_shared();
+        let mut edit = self.begin();
+        let put = self.change(&mut edit, |txn, sheets| {
+            use yrs::Map;
+            if let Some(cells) = read::part_of(txn, sheets, sheet, super::key::CELLS) {
+                cells.insert(txn, key, cell);
+            }
+        });
+        assert!(put.is_ok());
+    }
+}

@@ -1,0 +1,270 @@
+//! Changes that the merge engine reports, and their transfer to the workbook.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use yrs::types::{Event, PathSegment};
+use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut};
+
+use super::changes::Change;
+use super::read;
+use super::torn::Placed;
+use crate::data::{notes, validation};
+use crate::grid::dimension::Axis;
+use crate::style::rules;
+use crate::workbook::{SheetId, Workbook};
+use crate::{chart, key};
+
+/// Parts of the document that were changed since the last transfer.
+#[derive(Debug, Default)]
+pub(crate) struct Touched {
+    /// True if the list of sheets, or a sheet's name or position, was changed.
+    sheets: bool,
+    names: bool,
+    notes: bool,
+    validations: bool,
+    by_sheet: BTreeMap<SheetId, TouchedSheet>,
+    pub(crate) placed: Vec<Placed>,
+}
+
+#[derive(Debug, Default)]
+struct TouchedSheet {
+    /// True if the whole sheet must be read again.
+    whole: bool,
+    rows: OrderChange,
+    cols: OrderChange,
+    row_attributes: BTreeSet<Arc<str>>,
+    col_attributes: BTreeSet<Arc<str>>,
+    /// Keys of cells, and of styles. Some may be there twice.
+    cells: Vec<Arc<str>>,
+    styles: Vec<Arc<str>>,
+    merges: bool,
+    charts: bool,
+}
+
+/// A change of the shared array of an axis.
+#[derive(Debug, Default, PartialEq)]
+enum OrderChange {
+    #[default]
+    None,
+    /// These ids were inserted before this entry. That is what appending a row does, and it must not take
+    /// time in proportion to the sheet.
+    Inserted(usize, Vec<Arc<str>>),
+    Other,
+}
+
+pub(crate) type Sink = Arc<Mutex<Touched>>;
+
+/// The root types beside the sheets: names, notes and validations.
+pub(crate) type Others = [MapRef; 3];
+
+/// Collects the changes of every transaction.
+pub(crate) fn observe(sheets: &MapRef, [names, notes, validations]: &Others) -> Sink {
+    let sink = Sink::default();
+    let for_sheets = sink.clone();
+    sheets.observe_deep(crate::SHEETS, move |txn, events| {
+        let mut touched = for_sheets.lock();
+        events.iter().for_each(|event| touched.note(txn, event));
+    });
+    let for_names = sink.clone();
+    names.observe(crate::NAMES, move |_, _| for_names.lock().names = true);
+    let for_notes = sink.clone();
+    notes.observe(crate::NOTES, move |_, _| for_notes.lock().notes = true);
+    let for_validations = sink.clone();
+    validations.observe(crate::VALIDATIONS, move |_, _| for_validations.lock().validations = true);
+    sink
+}
+
+impl Touched {
+    fn note(&mut self, txn: &TransactionMut<'_>, event: &Event) {
+        let keys = || {
+            if let Event::Map(event) = event { event.keys(txn).keys().cloned().collect() } else { Vec::new() }
+        };
+        let path: Vec<PathSegment> = event.path().into_iter().collect();
+        match &path[..] {
+            [] => {
+                self.sheets = true;
+                for id in keys() {
+                    self.by_sheet.entry(id).or_default().whole = true;
+                }
+            }
+            [PathSegment::Key(id)] => {
+                for key in keys() {
+                    let sheet = self.by_sheet.entry(id.clone()).or_default();
+                    match &*key {
+                        key::MOVING => {}
+                        key::NAME | key::ORDER | key::DELETED => self.sheets = true,
+                        key if key.starts_with(crate::properties::PREFIX) => self.sheets = true,
+                        key if chart::is_key(key) => sheet.charts = true,
+                        _ => (self.sheets, sheet.whole) = (true, true),
+                    }
+                }
+            }
+            [PathSegment::Key(id), PathSegment::Key(part)] => {
+                let sheet = self.by_sheet.entry(id.clone()).or_default();
+                match &**part {
+                    key::ROWS => self.placed.push((id.clone(), Axis::Row, sheet.rows.note(txn, event))),
+                    key::COLS => self.placed.push((id.clone(), Axis::Col, sheet.cols.note(txn, event))),
+                    key::ROW_ATTRIBUTES => sheet.row_attributes.extend(keys()),
+                    key::COL_ATTRIBUTES => sheet.col_attributes.extend(keys()),
+                    key::CELLS => sheet.cells.extend(keys()),
+                    key::STYLES => sheet.styles.extend(keys()),
+                    key::MERGES => sheet.merges = true,
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Updates the workbook.
+    pub(crate) fn read<T: ReadTxn>(
+        self,
+        txn: &T,
+        sheets: &MapRef,
+        [names, notes, validations]: &Others,
+        workbook: &mut Workbook,
+    ) -> Vec<Change> {
+        let mut changes = Vec::new();
+        if self.sheets {
+            let anew = self.by_sheet.iter().filter(|(_, touched)| touched.whole);
+            let anew: Vec<SheetId> = anew.map(|(id, _)| id.clone()).collect();
+            read::read_sheets(txn, sheets, workbook, &anew);
+            changes.push(Change::Sheets);
+        }
+        if self.names {
+            read::read_names(txn, names, workbook);
+            changes.push(Change::Names);
+        }
+        if self.notes || self.sheets {
+            // A new sheet may have notes that came before it.
+            notes::read(txn, notes, workbook);
+        }
+        if self.validations {
+            validation::read(txn, validations, workbook);
+        }
+        if self.notes || self.validations {
+            changes.push(Change::Notes);
+        }
+        for (id, touched) in self.by_sheet {
+            if !touched.whole
+                && let Some(map) = read::part(txn, sheets, &id)
+                && let Some(sheet) = workbook.sheet_mut(&id)
+            {
+                touched.read(txn, &map, sheet, &id, &mut changes);
+            }
+        }
+        let has_tables = workbook.sheets().iter().any(|sheet| !sheet.tables.is_empty());
+        if changes
+            .iter()
+            .any(|change| change.moves_cells() || has_tables && matches!(change, Change::Cells(..)))
+        {
+            let headings = |workbook: &Workbook| -> Vec<Vec<String>> {
+                workbook
+                    .sheets()
+                    .iter()
+                    .flat_map(|sheet| &sheet.tables)
+                    .map(|it| it.columns.clone())
+                    .collect()
+            };
+            let before = headings(workbook);
+            workbook.place_tables();
+            // Formulas show the headings as names.
+            if headings(workbook) != before && !changes.iter().any(Change::moves_cells) {
+                changes.push(Change::Names);
+            }
+        }
+        changes
+    }
+}
+
+impl OrderChange {
+    /// Records a change. Returns the ids that were added.
+    fn note(&mut self, txn: &TransactionMut<'_>, event: &Event) -> Vec<Arc<str>> {
+        use yrs::types::Change::{Added, Retain};
+        let delta = if let Event::Array(event) = event { event.delta(txn) } else { &[] };
+        let values =
+            delta.iter().flat_map(|change| if let Added(values) = change { &values[..] } else { &[] });
+        let id = |value: &Out| if let Out::Any(Any::String(id)) = value { Some(id.clone()) } else { None };
+        let ids: Vec<Arc<str>> = values.filter_map(id).collect();
+        *self = match (&*self, delta) {
+            (OrderChange::None, [Retain(entry), Added(values)]) if values.len() == ids.len() => {
+                OrderChange::Inserted(*entry as usize, ids.clone())
+            }
+            _ => OrderChange::Other,
+        };
+        ids
+    }
+}
+
+impl TouchedSheet {
+    fn read<T: ReadTxn>(
+        self,
+        txn: &T,
+        map: &MapRef,
+        sheet: &mut crate::Sheet,
+        id: &SheetId,
+        changes: &mut Vec<Change>,
+    ) {
+        let axes = [(Axis::Row, self.rows, self.row_attributes), (Axis::Col, self.cols, self.col_attributes)];
+        let lines =
+            axes.iter().any(|(_, order, attributes)| *order != OrderChange::None || !attributes.is_empty());
+        for (axis, order, attributes) in axes {
+            let dimension = if axis == Axis::Row { &mut sheet.rows } else { &mut sheet.cols };
+            let is_followed = match order {
+                OrderChange::None => true,
+                OrderChange::Inserted(entry, ids) => dimension.insert(entry, &ids),
+                OrderChange::Other => false,
+            };
+            if !is_followed {
+                read::read_lines(txn, map, sheet, axis);
+            } else if !attributes.is_empty() {
+                let keys: Vec<Arc<str>> = attributes.into_iter().collect();
+                read::read_attributes(txn, map, sheet, axis, &keys);
+            }
+        }
+        if lines {
+            changes.push(Change::Dimension(id.clone()));
+        }
+        let (has_cells, has_styles) = (!self.cells.is_empty(), !self.styles.is_empty());
+        // `None` if whole rows or columns have changed.
+        let mut changed = Some(Vec::new());
+        if has_cells {
+            let cells = read::read_cells(txn, map, sheet, &self.cells);
+            changed = Some(cells.clone());
+            changes.push(Change::Cells(id.clone(), cells));
+            if sheet.compares_cells() {
+                changes.push(Change::Styles(id.clone(), None));
+            }
+        }
+        if has_styles {
+            let has_rules = self.styles.iter().any(|key| key.starts_with(rules::KEY));
+            let cells = read::read_these_styles(txn, map, sheet, &self.styles);
+            changed = changed.zip(cells.clone()).map(|(one, other)| [one, other].concat());
+            changes.push(Change::Styles(id.clone(), cells));
+            if has_rules {
+                sheet.place_rules();
+            }
+        }
+        if (has_cells || has_styles) && sheet.forget_found(changed.as_deref()) {
+            changes.push(Change::Styles(id.clone(), None));
+        }
+        if self.merges {
+            read::read_merges(txn, map, sheet);
+            changes.push(Change::Merges(id.clone()));
+        }
+        if self.charts {
+            chart::read(txn, map, sheet);
+            changes.push(Change::Charts(id.clone()));
+        }
+        if self.merges || lines {
+            sheet.place_merges();
+        } else if has_cells && sheet.cover_any(changed.as_deref()) && sheet.show_merges() {
+            changes.push(Change::Merges(id.clone()));
+        }
+        if lines {
+            sheet.place_rules();
+        }
+    }
+}

@@ -1,0 +1,410 @@
+//! Reads the workbook from the merge engine. Peers may have written anything, so values of unexpected form
+//! are ignored.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use rustidocs_document::guard::{Broken, Document};
+use rustidocs_document::update::entries::{self, Entry as MapEntry};
+use rustidocs_document::update::walk::Id;
+use rustidocs_document::{BadUpdate, Kind, READ_ONLY_CLIENT};
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_NAME_CHARS_MAX, SHEETS_MAX,
+};
+use yrs::branch::{Branch, BranchID};
+use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn};
+
+use crate::data::{notes, validation};
+use crate::grid::cell::Cell;
+use crate::grid::cell_map::CellKey;
+use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
+use crate::key;
+use crate::style::rules::{self, Entry, Kept};
+use crate::workbook::{Sheet, SheetId, Workbook};
+
+/// Placeholder for all rows or all columns in the key of a style.
+pub(crate) const ALL: &str = "*";
+
+/// The maps of a sheet that have an entry for each cell.
+const CELL_MAPS: [&str; 2] = [key::CELLS, key::STYLES];
+
+impl Workbook {
+    /// Reads the workbook of a whole document.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
+    pub fn read(document: &Document) -> Result<Workbook, Broken> {
+        document.read(|txn| {
+            let mut workbook = Workbook::default();
+            if let Some(sheets) = txn.get_map(crate::SHEETS) {
+                read_sheets(txn, &sheets, &mut workbook, &[]);
+            }
+            if let Some(names) = txn.get_map(crate::NAMES) {
+                read_names(txn, &names, &mut workbook);
+            }
+            if let Some(notes) = txn.get_map(crate::NOTES) {
+                notes::read(txn, &notes, &mut workbook);
+            }
+            if let Some(validations) = txn.get_map(crate::VALIDATIONS) {
+                validation::read(txn, &validations, &mut workbook);
+            }
+            workbook.place_tables();
+            workbook
+        })
+    }
+
+    /// Reads the workbook of a whole document that is given as one update. It is several times faster than
+    /// loading the document, because most cells never reach the merge engine.
+    ///
+    /// # Errors
+    ///
+    /// The bytes are no valid document.
+    pub fn of_state(state: &[u8]) -> Result<Workbook, BadUpdate> {
+        let (rest, entries) = entries::split(state, &CELL_MAPS)?;
+        let document = Document::load(Kind::Sheet, READ_ONLY_CLIENT, &rest)?;
+        let mut workbook = Workbook::read(&document).map_err(|_| BadUpdate::Engine)?;
+        let maps = document.read(|txn| {
+            let (sheets, mut maps) = (txn.get_map(crate::SHEETS), HashMap::new());
+            for (at, sheet) in workbook.sheets().iter().enumerate() {
+                let id = |part| id_of(&part_of(txn, sheets.as_ref()?, sheet.id(), part)?);
+                maps.extend(CELL_MAPS.into_iter().filter_map(|part| Some((id(part)?, (at, part)))));
+            }
+            maps
+        });
+        let maps = maps.map_err(|_| BadUpdate::Engine)?;
+        for MapEntry { map, key, value } in entries {
+            if let Some((at, part)) = maps.get(&map) {
+                take_entry(&mut workbook.sheets_mut()[*at], part, key, value);
+            }
+        }
+        for sheet in workbook.sheets_mut() {
+            sheet.place_merges();
+            sheet.place_rules();
+        }
+        workbook.place_tables();
+        Ok(workbook)
+    }
+}
+
+/// Takes an entry of one of the [`CELL_MAPS`].
+pub(crate) fn take_entry(sheet: &mut Sheet, part: &str, key: &str, value: Any) {
+    let take = if part == key::CELLS { take_cell } else { take_style };
+    take(sheet, key, Some(Out::Any(value)));
+}
+
+/// Updates the list of sheets. Existing sheets keep the numbers of their lines. New sheets and those in
+/// `anew` are read completely.
+pub(crate) fn read_sheets<T: ReadTxn>(txn: &T, sheets: &MapRef, workbook: &mut Workbook, anew: &[SheetId]) {
+    let mut known: Vec<Sheet> = workbook.take_sheets();
+    let mut found: Vec<(bool, f64, SheetId, MapRef)> = Vec::new();
+    for (id, value) in sheets.iter(txn) {
+        if let Out::YMap(map) = value {
+            let order = number(map.get(txn, key::ORDER)).unwrap_or(0.0);
+            found.push((flag(map.get(txn, key::DELETED)), order, id.into(), map));
+        }
+    }
+    found.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.total_cmp(&b.1)).then_with(|| a.2.cmp(&b.2)));
+    // Two people may each delete the sheet that the other one kept. Then the first sheet is shown again.
+    let shown = found.iter().filter(|(deleted, ..)| !deleted).count().max(1);
+    found.truncate(shown);
+    found.truncate(SHEETS_MAX);
+    let mut read = Vec::with_capacity(found.len());
+    for (_, order, id, map) in found {
+        let at = known.iter().position(|sheet| sheet.id == id);
+        let is_new = at.is_none() || anew.contains(&id);
+        let mut sheet = at.map_or_else(|| Sheet::new(id), |at| known.swap_remove(at));
+        sheet.order = order;
+        sheet.properties = crate::SheetProperties::read(txn, &map);
+        sheet.given_name = text(map.get(txn, key::NAME))
+            .map(|name| name.chars().take(SHEET_NAME_CHARS_MAX).collect::<String>())
+            .filter(|name| !name.trim().is_empty())
+            .unwrap_or_else(|| "Sheet".to_owned());
+        if is_new {
+            read_sheet(txn, &map, &mut sheet);
+        }
+        read.push(sheet);
+    }
+    workbook.set_sheets(read);
+}
+
+fn read_sheet<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
+    read_lines(txn, map, sheet, Axis::Row);
+    read_lines(txn, map, sheet, Axis::Col);
+    sheet.cells.clear();
+    if let Some(cells) = part(txn, map, key::CELLS) {
+        for (key, value) in cells.iter(txn) {
+            take_cell(sheet, key, Some(value));
+        }
+    }
+    read_styles(txn, map, sheet);
+    read_merges(txn, map, sheet);
+    sheet.place_merges();
+    sheet.place_rules();
+    crate::chart::read(txn, map, sheet);
+}
+
+/// Reads the order and the attributes of one axis.
+pub(crate) fn read_lines<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet, axis: Axis) {
+    let (lines, order, attributes) = match axis {
+        Axis::Row => (&mut sheet.rows, key::ROWS, key::ROW_ATTRIBUTES),
+        Axis::Col => (&mut sheet.cols, key::COLS, key::COL_ATTRIBUTES),
+    };
+    lines.forget_attributes();
+    if let Some(attributes) = part(txn, map, attributes) {
+        for (key, value) in attributes.iter(txn) {
+            take_attribute(lines, key, Some(&value));
+        }
+    }
+    match map.get(txn, order) {
+        Some(Out::YArray(order)) => {
+            let ids: Vec<Option<Arc<str>>> = ids(txn, &order);
+            lines.set_order(ids.iter().map(Option::as_deref));
+        }
+        _ => lines.set_order(std::iter::empty()),
+    }
+    know_filtered(sheet);
+}
+
+/// Gives numbers to the columns of filters. Others than those in the order may have none, and undo may have
+/// taken the columns out of it.
+fn know_filtered(sheet: &mut Sheet) {
+    for (_, ends) in sheet.rows.filters() {
+        for id in ends.splitn(2, ',') {
+            sheet.cols.intern(id);
+        }
+    }
+}
+
+fn ids<T: ReadTxn>(txn: &T, order: &ArrayRef) -> Vec<Option<Arc<str>>> {
+    let id = |value| if let Out::Any(Any::String(id)) = value { Some(id) } else { None };
+    order.iter(txn).map(id).collect()
+}
+
+fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
+    let Some((id, name)) = key.rsplit_once('/') else { return };
+    if let Some((first, last)) = id.split_once(':').filter(|_| name == "g") {
+        let ends = (lines.intern(first), lines.intern(last));
+        let collapsed = if let Some(Out::Any(Any::Bool(flag))) = value { Some(*flag) } else { None };
+        return lines.outline.set(ends, collapsed);
+    }
+    let line = lines.intern(id);
+    match name {
+        "z" => return lines.set_frozen(line, flag(value.cloned())),
+        "f" => return lines.set_filter(line, text(value.cloned())),
+        _ => {}
+    }
+    let old = lines.attributes(line);
+    let size = |value: Option<&Out>| number(value.cloned()).filter(|size| (1.0..10_000.0).contains(size));
+    let attributes = match name {
+        "d" => DimensionProperties { deleted: flag(value.cloned()), ..old },
+        "x" => DimensionProperties { hidden: flag(value.cloned()), ..old },
+        "h" => DimensionProperties { size: size(value), ..old },
+        "q" => DimensionProperties { filtered: flag(value.cloned()), ..old },
+        _ => old,
+    };
+    lines.set_attributes(line, attributes);
+}
+
+/// Reads these attributes of lines.
+pub(crate) fn read_attributes<T: ReadTxn>(
+    txn: &T,
+    map: &MapRef,
+    sheet: &mut Sheet,
+    axis: Axis,
+    keys: &[Arc<str>],
+) {
+    let (lines, name) = match axis {
+        Axis::Row => (&mut sheet.rows, key::ROW_ATTRIBUTES),
+        Axis::Col => (&mut sheet.cols, key::COL_ATTRIBUTES),
+    };
+    if let Some(attributes) = part(txn, map, name) {
+        for key in keys {
+            take_attribute(lines, key, attributes.get(txn, key).as_ref());
+        }
+    }
+    lines.update_shown();
+    know_filtered(sheet);
+}
+
+/// Reads these cells, and returns their keys.
+pub(crate) fn read_cells<T: ReadTxn>(
+    txn: &T,
+    map: &MapRef,
+    sheet: &mut Sheet,
+    keys: &[Arc<str>],
+) -> Vec<CellKey> {
+    let Some(cells) = part(txn, map, key::CELLS) else { return Vec::new() };
+    let mut read: Vec<CellKey> =
+        keys.iter().filter_map(|key| take_cell(sheet, key, cells.get(txn, key))).collect();
+    read.sort_unstable();
+    read.dedup();
+    read
+}
+
+fn take_cell(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
+    let (row, col) = key.split_once(':')?;
+    let key = CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) };
+    let cell = value.as_ref().and_then(Cell::from_shared).filter(|cell| match cell {
+        Cell::Text(text) => text.len() <= CELL_TEXT_BYTES_MAX,
+        Cell::Formula(formula) => formula.len() <= FORMULA_STORED_BYTES_MAX,
+        Cell::Number(_) | Cell::Bool(_) => true,
+    });
+    match cell {
+        Some(cell) if sheet.cells.len() < SHEET_CELLS_MAX || sheet.cells.contains_key(&key) => {
+            sheet.cells.insert(key, cell)
+        }
+        _ => sheet.cells.remove(&key),
+    };
+    Some(key)
+}
+
+/// Reads all styles of a sheet.
+pub(crate) fn read_styles<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
+    sheet.styles.clear();
+    sheet.row_styles.clear();
+    sheet.col_styles.clear();
+    sheet.whole_style = None;
+    sheet.kept_rules.clear();
+    if let Some(styles) = part(txn, map, key::STYLES) {
+        for (key, value) in styles.iter(txn) {
+            take_style(sheet, key, Some(value));
+        }
+    }
+}
+
+/// Reads these styles. Returns their cells, or `None` if there are styles of whole rows or columns.
+pub(crate) fn read_these_styles<T: ReadTxn>(
+    txn: &T,
+    map: &MapRef,
+    sheet: &mut Sheet,
+    keys: &[Arc<str>],
+) -> Option<Vec<CellKey>> {
+    let styles = part(txn, map, key::STYLES)?;
+    let cells: Vec<_> = keys.iter().map(|key| take_style(sheet, key, styles.get(txn, key))).collect();
+    let mut cells: Vec<CellKey> = cells.into_iter().collect::<Option<_>>()?;
+    cells.sort_unstable();
+    cells.dedup();
+    Some(cells)
+}
+
+fn take_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
+    if let Some(id) = key.strip_prefix(rules::KEY) {
+        take_rule(sheet, id, text(value));
+        return None;
+    }
+    let json = if let Some(Out::Any(Any::String(json))) = value { Some(json) } else { None };
+    let style = json.and_then(|json| sheet.parsed_styles.parse(&json));
+    match key.split_once(':')? {
+        (ALL, ALL) => {
+            sheet.whole_style = style.as_deref().cloned();
+            None
+        }
+        (row, ALL) => {
+            let row = sheet.rows.intern(row);
+            match style {
+                Some(style) => sheet.row_styles.insert(row, (*style).clone()),
+                None => sheet.row_styles.remove(&row),
+            };
+            None
+        }
+        (ALL, col) => {
+            let col = sheet.cols.intern(col);
+            match style {
+                Some(style) => sheet.col_styles.insert(col, (*style).clone()),
+                None => sheet.col_styles.remove(&col),
+            };
+            None
+        }
+        (row, col) => {
+            let key = CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) };
+            match style {
+                Some(style) if sheet.styles.len() < SHEET_CELLS_MAX || sheet.styles.contains_key(&key) => {
+                    sheet.styles.insert(key, style)
+                }
+                _ => sheet.styles.remove(&key),
+            };
+            Some(key)
+        }
+    }
+}
+
+fn take_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
+    let entry = json.and_then(|json| Entry::from_json(&json));
+    let corners = entry.as_ref().and_then(|entry| corners(sheet, &entry.range));
+    match entry.zip(corners) {
+        Some((Entry { order, rule, .. }, corners)) => {
+            sheet.kept_rules.insert(id.into(), Kept { corners, order, rule })
+        }
+        None => sheet.kept_rules.remove(id),
+    };
+}
+
+/// Reads the corners of a range.
+fn corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
+    let mut corner = |text: &str| {
+        let (row, col) = text.split_once(':')?;
+        Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
+    };
+    let (one, other) = text.split_once(',')?;
+    Some((corner(one)?, corner(other)?))
+}
+
+/// Reads all merges of a sheet.
+pub(crate) fn read_merges<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
+    sheet.merges.clear();
+    let Some(merges) = part(txn, map, key::MERGES) else { return };
+    for (id, value) in merges.iter(txn) {
+        if let Some(corners) = text(Some(value)).and_then(|text| corners(sheet, &text)) {
+            sheet.merges.insert(id.to_owned(), corners);
+        }
+    }
+}
+
+/// Reads names for formulas.
+pub(crate) fn read_names<T: ReadTxn>(txn: &T, names: &MapRef, workbook: &mut Workbook) {
+    let usable = |formula: &String| formula.len() <= FORMULA_STORED_BYTES_MAX;
+    workbook.names = names
+        .iter(txn)
+        .filter_map(|(name, value)| Some((name.to_owned(), text(Some(value)).filter(usable)?)))
+        .collect();
+}
+
+/// Returns the shared map under a key of another one: a sheet, or the cells in a sheet.
+pub(crate) fn part<T: ReadTxn>(txn: &T, map: &MapRef, key: &str) -> Option<MapRef> {
+    if let Some(Out::YMap(part)) = map.get(txn, key) { Some(part) } else { None }
+}
+
+/// Returns a shared map inside the sheet with this id.
+pub(crate) fn part_of<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, key: &str) -> Option<MapRef> {
+    part(txn, &part(txn, sheets, id)?, key)
+}
+
+/// Returns true if a sort or a move in the sheet with this id has begun and not ended.
+pub(crate) fn is_moving<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str) -> bool {
+    part(txn, sheets, id).is_some_and(|sheet| flag(sheet.get(txn, key::MOVING)))
+}
+
+/// Returns the id of the edit that made a shared type. `None` for a root type.
+pub(crate) fn id_of(part: &impl AsRef<Branch>) -> Option<Id> {
+    match part.as_ref().id() {
+        BranchID::Nested(id) => Some(Id { client: id.client.get(), clock: id.clock }),
+        BranchID::Root(_) => None,
+    }
+}
+
+fn flag(value: Option<Out>) -> bool {
+    matches!(value, Some(Out::Any(Any::Bool(true))))
+}
+
+fn text(value: Option<Out>) -> Option<String> {
+    if let Some(Out::Any(Any::String(text))) = value { Some(text.to_string()) } else { None }
+}
+
+fn number(value: Option<Out>) -> Option<f64> {
+    match value {
+        Some(Out::Any(Any::Number(yrs::Number::Float(number)))) if number.is_finite() => Some(number),
+        Some(Out::Any(Any::Number(yrs::Number::Int(number)))) => Some(number as f64),
+        _ => None,
+    }
+}

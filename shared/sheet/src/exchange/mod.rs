@@ -1,0 +1,11 @@
+//! Data exchange with other programs.
+//!
+//! - [`csv`], [`json`]: export formats. [`plain`]: how they write numbers.
+//! - [`imported_workbook`]: the intermediate form for importing and exporting files.
+//! - [`pasted`]: parses tables from the clipboard.
+
+pub mod csv;
+pub mod imported_workbook;
+pub mod json;
+pub mod pasted;
+pub mod plain;

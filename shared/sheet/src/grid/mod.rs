@@ -1,0 +1,17 @@
+//! Cells, rows and columns.
+//!
+//! - [`address`]: A1 notation. `range`: cells by position. [`selection`]: the selected cells. `cursor`: a
+//!   selection as other users receive it.
+//! - [`cell`]: cell content. [`cell_map`]: per-cell storage. [`merged`]: merged cells.
+//! - [`dimension`]: the rows or columns of a sheet. `order`: their order. [`outline`]: collapsible groups.
+
+pub mod address;
+pub mod cell;
+pub mod cell_map;
+pub(crate) mod cursor;
+pub mod dimension;
+pub mod merged;
+pub(crate) mod order;
+pub mod outline;
+pub(crate) mod range;
+pub mod selection;

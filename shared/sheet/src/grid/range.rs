@@ -1,0 +1,141 @@
+//! Cells and rectangles of cells, by their positions.
+
+use super::dimension::Axis;
+use crate::grid::address::{self, Part, Reference};
+
+/// Position of a shown cell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+pub struct Position {
+    /// Row, from 0.
+    pub row: usize,
+    /// Column, from 0.
+    pub col: usize,
+}
+
+/// A rectangle of shown cells, including its last row and column.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct CellRange {
+    /// First row, from 0.
+    pub first_row: usize,
+    /// First column, from 0.
+    pub first_col: usize,
+    /// Last row.
+    pub last_row: usize,
+    /// Last column.
+    pub last_col: usize,
+}
+
+impl Position {
+    /// The cell with an address such as `B12`. `None` if no sheet has such a cell.
+    pub fn named(name: &str) -> Option<Position> {
+        address::parse_cell(name).map(|(row, col)| Position { row, col })
+    }
+
+    /// The address of the cell.
+    pub fn name(self) -> String {
+        address::cell_name(self.row, self.col)
+    }
+}
+
+/// The cells of a reference. Whole rows and columns go from one end of the sheet to the other.
+impl From<&Reference> for CellRange {
+    fn from(reference: &Reference) -> CellRange {
+        let (first, last) = (reference.first, reference.last.unwrap_or(reference.first));
+        let span = |one: Option<Part>, other: Option<Part>, axis: Axis| match (one, other) {
+            (Some(one), Some(other)) => (one.position, other.position),
+            _ => (0, axis.count() - 1),
+        };
+        let (one_row, other_row) = span(first.row, last.row, Axis::Row);
+        let (one_col, other_col) = span(first.col, last.col, Axis::Col);
+        let (one, other) =
+            (Position { row: one_row, col: one_col }, Position { row: other_row, col: other_col });
+        CellRange::between(one, other)
+    }
+}
+
+impl CellRange {
+    /// Returns the rectangle between two cells.
+    pub fn between(one: Position, other: Position) -> CellRange {
+        CellRange {
+            first_row: one.row.min(other.row),
+            first_col: one.col.min(other.col),
+            last_row: one.row.max(other.row),
+            last_col: one.col.max(other.col),
+        }
+    }
+
+    /// Returns the range of one cell.
+    pub fn cell(at: Position) -> CellRange {
+        CellRange::between(at, at)
+    }
+
+    /// Returns its address, such as `A1:C5`, or `B7` for one cell.
+    pub fn name(&self) -> String {
+        let first = address::cell_name(self.first_row, self.first_col);
+        if self.cells() == 1 {
+            first
+        } else {
+            format!("{first}:{}", address::cell_name(self.last_row, self.last_col))
+        }
+    }
+
+    /// Returns the number of rows.
+    pub fn rows(&self) -> usize {
+        self.last_row - self.first_row + 1
+    }
+
+    /// Returns the number of columns.
+    pub fn cols(&self) -> usize {
+        self.last_col - self.first_col + 1
+    }
+
+    /// Returns the number of cells.
+    pub fn cells(&self) -> usize {
+        self.rows().saturating_mul(self.cols())
+    }
+
+    /// Returns true if the range contains a cell.
+    pub fn contains(&self, (row, col): (usize, usize)) -> bool {
+        (self.first_row..=self.last_row).contains(&row) && (self.first_col..=self.last_col).contains(&col)
+    }
+
+    /// Returns true if both ranges have a cell in common.
+    pub fn touches(&self, other: &CellRange) -> bool {
+        self.first_row <= other.last_row
+            && other.first_row <= self.last_row
+            && self.first_col <= other.last_col
+            && other.first_col <= self.last_col
+    }
+
+    /// Returns the smallest range that has both.
+    pub fn and(&self, other: &CellRange) -> CellRange {
+        CellRange {
+            first_row: self.first_row.min(other.first_row),
+            first_col: self.first_col.min(other.first_col),
+            last_row: self.last_row.max(other.last_row),
+            last_col: self.last_col.max(other.last_col),
+        }
+    }
+
+    /// Returns the positions of its cells, row by row.
+    pub fn positions(self) -> impl Iterator<Item = Position> {
+        (self.first_row..=self.last_row)
+            .flat_map(move |row| (self.first_col..=self.last_col).map(move |col| Position { row, col }))
+    }
+
+    /// Returns the cells that are not in another range, as up to four ranges.
+    pub fn without(&self, other: &CellRange) -> Vec<CellRange> {
+        if !self.touches(other) {
+            return vec![*self];
+        }
+        let (first_row, last_row) = (self.first_row.max(other.first_row), self.last_row.min(other.last_row));
+        let beside = CellRange { first_row, last_row, ..*self };
+        let parts = [
+            (self.first_row < first_row).then(|| CellRange { last_row: first_row - 1, ..*self }),
+            (self.first_col < other.first_col).then(|| CellRange { last_col: other.first_col - 1, ..beside }),
+            (other.last_col < self.last_col).then(|| CellRange { first_col: other.last_col + 1, ..beside }),
+            (last_row < self.last_row).then(|| CellRange { first_row: last_row + 1, ..*self }),
+        ];
+        parts.into_iter().flatten().collect()
+    }
+}

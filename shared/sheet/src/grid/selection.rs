@@ -1,0 +1,259 @@
+//! The selected cells, and the moves of the selection.
+
+use std::ops::RangeInclusive;
+
+use crate::Sheet;
+pub use crate::{CellRange, Position};
+
+/// A rectangle of cells with one active cell in a corner.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Selection {
+    /// The cell that gets typed text.
+    pub active: Position,
+    /// The opposite corner.
+    pub extent: Position,
+}
+
+/// Direction of a move.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Direction {
+    /// To smaller rows.
+    Up,
+    /// To larger rows.
+    Down,
+    /// To smaller columns.
+    Left,
+    /// To larger columns.
+    Right,
+}
+
+/// Length of a move.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// This number of cells.
+    Cells(usize),
+    /// To the first or last line.
+    End,
+}
+
+/// The whole range, with its first cell active.
+impl From<CellRange> for Selection {
+    fn from(range: CellRange) -> Selection {
+        Selection {
+            active: Position { row: range.first_row, col: range.first_col },
+            extent: Position { row: range.last_row, col: range.last_col },
+        }
+    }
+}
+
+impl Selection {
+    /// A selection of one cell.
+    pub fn cell(at: Position) -> Selection {
+        Selection { active: at, extent: at }
+    }
+
+    /// Rows of the rectangle.
+    pub fn rows(&self) -> RangeInclusive<usize> {
+        self.active.row.min(self.extent.row)..=self.active.row.max(self.extent.row)
+    }
+
+    /// Columns of the rectangle.
+    pub fn cols(&self) -> RangeInclusive<usize> {
+        self.active.col.min(self.extent.col)..=self.active.col.max(self.extent.col)
+    }
+
+    /// The corner with the smallest row and column.
+    pub fn top_left(&self) -> Position {
+        Position { row: *self.rows().start(), col: *self.cols().start() }
+    }
+
+    /// All selected cells.
+    pub fn range(&self) -> CellRange {
+        CellRange::between(self.active, self.extent)
+    }
+
+    /// Returns true if only one cell is selected.
+    pub fn is_single(&self) -> bool {
+        self.active == self.extent
+    }
+
+    /// Returns true if this cell is selected.
+    pub fn contains(&self, at: Position) -> bool {
+        self.rows().contains(&at.row) && self.cols().contains(&at.col)
+    }
+
+    /// The selection after a key. With `extend` (Shift) the corner opposite to the active cell moves. `size`
+    /// is the number of rows and columns.
+    pub fn moved(self, direction: Direction, step: Step, extend: bool, size: Position) -> Selection {
+        let from = self.moving(extend);
+        let to = match step {
+            Step::End => end(from, direction, size),
+            Step::Cells(count) => (0..count)
+                .try_fold(from, |at, _| next(at, direction, size))
+                .unwrap_or_else(|| end(from, direction, size)),
+        };
+        self.to(to, extend)
+    }
+
+    /// The selection after Ctrl with an arrow, at the edge of a block of filled cells. `filled` gets the cell
+    /// that moves. It returns the filled rows of its column, or the filled columns of its row if the
+    /// direction is left or right. Both are sorted.
+    pub fn jumped(
+        self,
+        direction: Direction,
+        extend: bool,
+        size: Position,
+        filled: impl FnOnce(Position) -> Vec<usize>,
+    ) -> Selection {
+        let from = self.moving(extend);
+        let filled = filled(from);
+        let to = match direction {
+            Direction::Up => Position { row: edge_before(from.row, &filled), ..from },
+            Direction::Left => Position { col: edge_before(from.col, &filled), ..from },
+            Direction::Down => Position { row: edge_after(from.row, size.row, &filled), ..from },
+            Direction::Right => Position { col: edge_after(from.col, size.col, &filled), ..from },
+        };
+        self.to(to, extend)
+    }
+
+    fn moving(self, extend: bool) -> Position {
+        if extend { self.extent } else { self.active }
+    }
+
+    fn to(self, to: Position, extend: bool) -> Selection {
+        if extend { Selection { extent: to, ..self } } else { Selection::cell(to) }
+    }
+
+    /// The selection with both corners inside a sheet of this size.
+    pub fn clamped(self, size: Position) -> Selection {
+        let clamp = |at: Position| Position {
+            row: at.row.min(size.row.saturating_sub(1)),
+            col: at.col.min(size.col.saturating_sub(1)),
+        };
+        Selection { active: clamp(self.active), extent: clamp(self.extent) }
+    }
+}
+
+impl Sheet {
+    /// The selection after Ctrl with an arrow: it goes to the edge of a block of cells with content. Lines
+    /// that the person does not see do not count.
+    pub fn jump(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
+        let down = matches!(direction, Direction::Up | Direction::Down);
+        let lines = if down { self.rows() } else { self.cols() };
+        let hidden: Vec<usize> =
+            lines.sizes().filter(|(_, size)| *size == 0.0).map(|(position, _)| position).collect();
+        // The jump is made among the lines that are seen, by their numbers there.
+        let number = |position: usize| position - hidden.partition_point(|line| *line < position);
+        let before: Vec<usize> = hidden.iter().enumerate().map(|(n, line)| line - n).collect();
+        let position = |number: usize| number + before.partition_point(|line| *line <= number);
+        let map = |at: Position, map: &dyn Fn(usize) -> usize| match down {
+            true => Position { row: map(at.row), ..at },
+            false => Position { col: map(at.col), ..at },
+        };
+        let size = map(Position { row: self.rows().len(), col: self.cols().len() }, &number);
+        let from = Selection::cell(map(selection.moving(extend), &number)).clamped(size);
+        let jumped = from.jumped(direction, false, size, |from| {
+            let places = self.cells().filter(|(key, _)| self.is_seen(*key));
+            let places = places.filter_map(|(key, _)| self.position(key));
+            let in_line = places.filter(|(row, col)| if down { *col == from.col } else { *row == from.row });
+            let mut filled: Vec<usize> =
+                in_line.map(|(row, col)| number(if down { row } else { col })).collect();
+            filled.sort_unstable();
+            filled
+        });
+        selection.to(map(jumped.active, &position), extend)
+    }
+}
+
+/// The end of the block of filled lines that has both `from` and the next line. If there is none, the next
+/// filled line, or the last of all `count` lines.
+fn edge_after(from: usize, count: usize, filled: &[usize]) -> usize {
+    let ahead = &filled[filled.partition_point(|line| *line <= from)..];
+    let inside = filled.binary_search(&from).is_ok() && ahead.first() == Some(&(from + 1));
+    let in_block = ahead.iter().zip(from + 1..).take_while(|(line, next)| *line == next).count();
+    if inside { from + in_block } else { ahead.first().copied().unwrap_or(count.saturating_sub(1).max(from)) }
+}
+
+/// The same as [`edge_after`] in the other direction.
+fn edge_before(from: usize, filled: &[usize]) -> usize {
+    let behind = &filled[..filled.partition_point(|line| *line < from)];
+    let inside = filled.binary_search(&from).is_ok() && behind.last().is_some_and(|line| line + 1 == from);
+    let in_block = behind.iter().rev().zip((0..from).rev()).take_while(|(line, next)| *line == next).count();
+    if inside { from - in_block } else { behind.last().copied().unwrap_or(0) }
+}
+
+fn next(at: Position, direction: Direction, size: Position) -> Option<Position> {
+    let Position { row, col } = at;
+    match direction {
+        Direction::Up => row.checked_sub(1).map(|row| Position { row, col }),
+        Direction::Left => col.checked_sub(1).map(|col| Position { row, col }),
+        Direction::Down => (row + 1 < size.row).then_some(Position { row: row + 1, col }),
+        Direction::Right => (col + 1 < size.col).then_some(Position { row, col: col + 1 }),
+    }
+}
+
+fn end(from: Position, direction: Direction, size: Position) -> Position {
+    match direction {
+        Direction::Up => Position { row: 0, ..from },
+        Direction::Left => Position { col: 0, ..from },
+        Direction::Down => Position { row: size.row.saturating_sub(1), ..from },
+        Direction::Right => Position { col: size.col.saturating_sub(1), ..from },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SIZE: Position = Position { row: 100, col: 26 };
+
+    fn at(row: usize, col: usize) -> Position {
+        Position { row, col }
+    }
+
+    /// A sheet in which B3:B6 and B10 are filled.
+    fn filled(from: Position, direction: Direction) -> Vec<usize> {
+        let rows = [2, 3, 4, 5, 9];
+        match direction {
+            Direction::Up | Direction::Down if from.col == 1 => rows.to_vec(),
+            Direction::Left | Direction::Right if rows.contains(&from.row) => vec![1],
+            _ => Vec::new(),
+        }
+    }
+
+    fn edge(from: Position, direction: Direction) -> Position {
+        Selection::cell(from).jumped(direction, false, SIZE, |from| filled(from, direction)).active
+    }
+
+    #[test]
+    fn ctrl_and_an_arrow_go_to_the_edge_of_the_block() {
+        assert_eq!(edge(at(2, 1), Direction::Down), at(5, 1));
+        assert_eq!(edge(at(5, 1), Direction::Down), at(9, 1));
+        assert_eq!(edge(at(9, 1), Direction::Down), at(99, 1));
+        assert_eq!(edge(at(0, 1), Direction::Down), at(2, 1));
+        assert_eq!(edge(at(99, 1), Direction::Down), at(99, 1));
+        assert_eq!(edge(at(4, 25), Direction::Left), at(4, 1));
+        assert_eq!(edge(at(4, 1), Direction::Up), at(2, 1));
+        assert_eq!(edge(at(9, 1), Direction::Up), at(5, 1));
+        assert_eq!(edge(at(2, 1), Direction::Up), at(0, 1));
+        assert_eq!(edge(at(4, 1), Direction::Right), at(4, 25));
+    }
+
+    #[test]
+    fn shift_extends_and_keeps_the_active_cell() {
+        let selection = Selection::cell(at(3, 3)).moved(Direction::Up, Step::Cells(2), true, SIZE);
+        assert_eq!((selection.active, selection.rows(), selection.cols()), (at(3, 3), 1..=3, 3..=3));
+        assert!(selection.contains(at(2, 3)) && !selection.contains(at(2, 2)));
+        assert_eq!(selection.top_left(), at(1, 3));
+    }
+
+    #[test]
+    fn no_key_leaves_the_sheet() {
+        let corner = Selection::cell(at(0, 0));
+        for direction in [Direction::Up, Direction::Left] {
+            assert_eq!(corner.moved(direction, Step::Cells(5), false, SIZE), corner);
+        }
+        assert_eq!(corner.moved(Direction::Down, Step::Cells(1_000), false, SIZE).active, at(99, 0));
+        assert_eq!(Selection::cell(at(500, 500)).clamped(SIZE).active, at(99, 25));
+    }
+}
