@@ -80,14 +80,13 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores).to_string());
     if deep {
         programs::install()?;
-        nextest.env(DEEP.0, DEEP.1).arg("--ignore-default-filter");
+        nextest.env(DEEP.0, DEEP.1).args(["--ignore-default-filter", "--features", "failover-model/deep"]);
     }
     finish(nextest)?;
     if arguments.len() > usize::from(deep) {
         return Ok(());
     }
     web::run("test")?;
-    model(deep)?;
     sim::test(deep)?;
     let parts =
         [examples, openapi::test, || package::test(&[]), on_s3, || redis_suite::test(&[]), on_other_servers];
@@ -176,13 +175,4 @@ pub(crate) fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, 
         finish(install)?;
     }
     Ok(folder.join("bin"))
-}
-
-/// Runs the models of failover.
-fn model(deep: bool) -> Outcome {
-    let mut model = sim::cargo(&["test", "--package", "failover-model"]);
-    if deep {
-        model.args(["--features", "deep"]);
-    }
-    finish(model)
 }

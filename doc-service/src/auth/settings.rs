@@ -114,7 +114,10 @@ impl RightsSettings {
         });
         if let Some(Provider { issuer, .. }) = oidc.as_ref().map(|oidc| &oidc.provider) {
             secret_file = secret_file.or_else(|| Some(data?.join(SECRET_FILE)));
-            if !matches!(issuer.parse(), Ok(JwksSource::Url(_))) {
+            if !rustidocs_oidc::IS_ENABLED {
+                let why = "this build does not include OpenID Connect: rebuild with the `oidc` feature";
+                return Err(bad("--oidc-issuer", issuer, why.into()));
+            } else if !matches!(issuer.parse(), Ok(JwksSource::Url(_))) {
                 return Err(bad(
                     "--oidc-issuer",
                     issuer,

@@ -17,6 +17,8 @@ pub mod erasing;
 pub mod keeping;
 mod part;
 mod pictures;
+#[cfg(feature = "s3")]
+mod s3;
 pub mod store;
 pub mod timeline;
 pub mod trash;

@@ -11,22 +11,13 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use futures_util::TryStreamExt;
-use http_body_util::{BodyExt, Limited};
-use hyper::header::{HOST, USER_AGENT};
-use hyper::{Request, Response};
-use object_store::aws::AmazonS3Builder;
-use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
-};
 use object_store::local::LocalFileSystem;
-use object_store::prefix::PrefixStore;
-use object_store::{ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
-use rustidocs_runtime::client::Encryption;
+use object_store::{ObjectStore, ObjectStoreExt};
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::{fs, task};
 use shared::limits::HISTORY_READ_BYTES_MAX;
 
-use crate::runtime::fetch::{Failure, Fetched, fetch};
+use crate::runtime::fetch::Failure;
 use crate::store::catalog::CatalogError;
 
 /// Time limit for one operation, with its repetitions.
@@ -95,10 +86,11 @@ impl Store {
                     LocalFileSystem::new_with_prefix(path)?.with_fsync(true).with_automatic_cleanup(true),
                 )
             }
-            StoreAddress::S3 { bucket, prefix } => {
-                let s3 = AmazonS3Builder::from_env().with_bucket_name(bucket).with_http_connector(Transport);
-                let s3 = s3.with_retry(RetryConfig { max_retries: 3, ..RetryConfig::default() }).build()?;
-                Box::new(PrefixStore::new(s3, prefix.as_str()))
+            #[cfg(feature = "s3")]
+            StoreAddress::S3 { bucket, prefix } => super::s3::open(bucket, prefix)?,
+            #[cfg(not(feature = "s3"))]
+            StoreAddress::S3 { .. } => {
+                return Err("this build does not include S3: rebuild with the `s3` feature".into());
             }
         };
         Ok(Store { address: address.clone(), objects, is_away: AtomicBool::new(false) })
@@ -189,35 +181,4 @@ async fn unblocked<T: Send + 'static>(
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
 ) -> std::io::Result<T> {
     task::spawn_blocking(work).await?
-}
-
-/// Sends the requests of `object_store`. Its own client would bring a second stack of HTTP and TLS.
-#[derive(Debug)]
-struct Transport;
-
-impl HttpConnector for Transport {
-    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
-        Ok(HttpClient::new(Transport))
-    }
-}
-
-#[async_trait::async_trait]
-impl HttpService for Transport {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let sent = async {
-            let (parts, body) = request.into_parts();
-            let headers = parts.headers.iter().filter(|(name, _)| ![HOST, USER_AGENT].contains(name));
-            let head = headers.fold(Request::builder().method(parts.method), |head, (name, value)| {
-                head.header(name, value)
-            });
-            let (url, body) = (parts.uri.to_string().parse()?, body.collect().await?.to_bytes());
-            let Fetched { response, connection: _open } =
-                fetch(&url, head, body, &Encryption::default()).await?;
-            let (parts, body) = response.into_parts();
-            let body = Limited::new(body, HISTORY_READ_BYTES_MAX).collect().await?.to_bytes();
-            Ok::<_, Failure>(Response::from_parts(parts, body.into()))
-        };
-        // Every request may be sent again, because objects never change.
-        sent.await.map_err(|failure| HttpError::new_boxed(HttpErrorKind::Connect, failure))
-    }
 }

@@ -9,7 +9,6 @@ mod encryption;
 mod faults;
 mod ours;
 mod proxy;
-mod resp;
 mod servers;
 mod subscriptions;
 mod support;

@@ -1,0 +1,123 @@
+//! The sign-in flow, implemented with `openidconnect`.
+
+use std::error::Error;
+use std::{io, iter};
+
+use openidconnect::core::{
+    CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreProviderMetadata, CoreUserInfoClaims,
+};
+use openidconnect::{
+    AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet, EndpointSet,
+    IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope,
+    TokenResponse,
+};
+
+use crate::{Attempt, HttpRequest, HttpResponse, Later, Person, Provider, Transport};
+
+type Client = CoreClient<
+    EndpointSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointMaybeSet,
+    EndpointMaybeSet,
+>;
+
+impl<'c> openidconnect::AsyncHttpClient<'c> for Transport {
+    type Error = io::Error;
+    type Future = Later<'c, io::Result<HttpResponse>>;
+
+    fn call(&'c self, request: HttpRequest) -> Self::Future {
+        self.0(request)
+    }
+}
+
+impl Provider {
+    /// Returns the address to which the browser goes. The provider sends it back to `redirect`.
+    ///
+    /// # Errors
+    ///
+    /// The provider cannot be asked, or its description is not valid. The text says why.
+    pub fn begin<'a>(
+        &'a self,
+        http: Transport,
+        redirect: &'a str,
+    ) -> Later<'a, Result<(String, Attempt), String>> {
+        Box::pin(async move {
+            let (client, (challenge, verifier)) =
+                (self.client(http, redirect).await?, PkceCodeChallenge::new_random_sha256());
+            let (url, state, nonce) = client
+                .authorize_url(
+                    CoreAuthenticationFlow::AuthorizationCode,
+                    CsrfToken::new_random,
+                    Nonce::new_random,
+                )
+                .add_scopes(["email", "profile"].map(|scope| Scope::new(scope.to_owned())))
+                .set_pkce_challenge(challenge)
+                .url();
+            let [state, nonce, verifier] =
+                [state.secret(), nonce.secret(), verifier.secret()].map(String::clone);
+            Ok((url.into(), Attempt { state, nonce, verifier }))
+        })
+    }
+
+    /// Returns the person for whom the provider has sent the browser back with this `state` and `code`.
+    ///
+    /// # Errors
+    ///
+    /// The state is that of another attempt, the provider refuses the code, or its token is not valid.
+    pub fn finish<'a>(
+        &'a self,
+        http: Transport,
+        redirect: &'a str,
+        attempt: Attempt,
+        (state, code): (String, String),
+    ) -> Later<'a, Result<Person, String>> {
+        Box::pin(async move {
+            if state != attempt.state {
+                return Err("this browser has begun another sign-in".to_owned());
+            }
+            let client = self.client(http, redirect).await?;
+            let exchange = client.exchange_code(AuthorizationCode::new(code)).map_err(message)?;
+            let exchange = exchange.set_pkce_verifier(PkceCodeVerifier::new(attempt.verifier));
+            let tokens = exchange.request_async(&http).await.map_err(message)?;
+            let token = tokens.id_token().ok_or("the provider has sent no ID token")?;
+            let claims =
+                token.claims(&client.id_token_verifier(), &Nonce::new(attempt.nonce)).map_err(message)?;
+            let (mut email, mut is_verified, mut name) =
+                (claims.email().cloned(), claims.email_verified(), claims.name().cloned());
+            // A provider may keep these out of the token (OpenID Connect Core, 5.4).
+            if email.is_none() {
+                let request = client.user_info(tokens.access_token().clone(), Some(claims.subject().clone()));
+                let info: CoreUserInfoClaims = request
+                    .map_err(message)?
+                    .request_async::<_, _, CoreGenderClaim>(&http)
+                    .await
+                    .map_err(message)?;
+                (email, is_verified, name) =
+                    (info.email().cloned(), info.email_verified(), info.name().cloned());
+            }
+            Ok(Person {
+                subject: claims.subject().to_string(),
+                email: email.filter(|_| is_verified == Some(true)).map(|email| email.to_string()),
+                name: name.and_then(|name| Some(name.get(None)?.to_string())),
+            })
+        })
+    }
+
+    /// Asks the provider for its addresses and keys. They are never old then, and sign-ins are rare.
+    async fn client(&self, http: Transport, redirect: &str) -> Result<Client, String> {
+        let issuer = IssuerUrl::new(self.issuer.clone()).map_err(message)?;
+        let metadata = CoreProviderMetadata::discover_async(issuer, &http).await.map_err(message)?;
+        let (id, secret) =
+            (ClientId::new(self.client_id.clone()), self.client_secret.clone().map(ClientSecret::new));
+        let redirect = RedirectUrl::new(redirect.to_owned()).map_err(message)?;
+        Ok(CoreClient::from_provider_metadata(metadata, id, secret).set_redirect_uri(redirect))
+    }
+}
+
+/// Returns an error with its causes.
+fn message(error: impl Error) -> String {
+    let causes = iter::successors(error.source(), |cause| (*cause).source());
+    causes.fold(error.to_string(), |message, cause| format!("{message}: {cause}"))
+}
