@@ -16,25 +16,25 @@ use crate::service::Service;
 use crate::store::memory::Reservation;
 
 /// Time limit for the document to arrive from its room, and for an edit to be saved.
-pub(super) const ROOM_DEADLINE: Duration = Duration::from_secs(20);
+pub(crate) const ROOM_DEADLINE: Duration = Duration::from_secs(20);
 
 /// A replica that was just loaded.
-pub(super) struct Loaded<T> {
-    pub(super) replica: T,
-    pub(super) connection: RoomConnection,
-    pub(super) memory: ReplicaMemory,
+pub(crate) struct Loaded<T> {
+    pub(crate) replica: T,
+    pub(crate) connection: RoomConnection,
+    pub(crate) memory: ReplicaMemory,
     /// The other messages of the room so far.
-    pub(super) frames: VecDeque<Frame>,
+    pub(crate) frames: VecDeque<Frame>,
 }
 
 /// The share of a replica in the memory of the service.
-pub(super) struct ReplicaMemory {
+pub(crate) struct ReplicaMemory {
     reservation: Reservation,
     weight: usize,
 }
 
 /// Joins the room, and makes a replica of its state on another thread.
-pub(super) async fn load<T: Send + 'static>(
+pub(crate) async fn load<T: Send + 'static>(
     service: &Service,
     id: &DocumentId,
     extras: Extras,
@@ -58,7 +58,7 @@ pub(super) async fn load<T: Send + 'static>(
 
 impl ReplicaMemory {
     /// Counts the memory that an update takes in the replica.
-    pub(super) fn grow(&mut self, update: &[u8]) {
+    pub(crate) fn grow(&mut self, update: &[u8]) {
         self.weight = (self.weight + Size::of_entry(update).weight).min(self.reservation.memory().load_max());
         self.reservation.resize(self.weight);
     }

@@ -25,7 +25,7 @@ pub mod changes;
 mod commands;
 pub mod comments;
 pub mod excerpts;
-mod loading;
+pub(super) mod loading;
 mod receipts;
 mod replica;
 mod seen;
@@ -34,7 +34,7 @@ pub mod shapes;
 mod sheet_changes;
 mod text;
 pub mod versions;
-mod workbook;
+pub(super) mod workbook;
 
 use std::collections::HashMap;
 use std::sync::Arc;

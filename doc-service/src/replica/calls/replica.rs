@@ -35,7 +35,7 @@ enum Content {
 }
 
 /// What a write has made so far.
-pub(super) struct Made {
+pub(crate) struct Made {
     updates: Vec<Vec<u8>>,
     bytes: usize,
     begun_at: Instant,

@@ -35,26 +35,26 @@ const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
 const UNCOMPUTED_MAX: usize = 256;
 
 /// A workbook. Its formulas are computed only when somebody needs them.
-pub(super) struct WorkbookReplica {
-    pub(super) document: SheetDocument,
+pub(crate) struct WorkbookReplica {
+    pub(crate) document: SheetDocument,
     evaluator: Option<EvaluatorClient>,
     /// Changes that the evaluator has not heard of.
     uncomputed: Vec<Change>,
 }
 
 impl WorkbookReplica {
-    pub(super) fn load(client: ClientId, state: &[u8]) -> Result<WorkbookReplica, BadUpdate> {
+    pub(crate) fn load(client: ClientId, state: &[u8]) -> Result<WorkbookReplica, BadUpdate> {
         let document = SheetDocument::load(client, state)?;
         Ok(WorkbookReplica { document, evaluator: None, uncomputed: vec![Change::Sheets] })
     }
 
-    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
+    pub(crate) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
         let (changes, applied) = self.document.apply(updates);
         self.changed(changes);
         applied
     }
 
-    pub(super) fn values(
+    pub(crate) fn values(
         &mut self,
         user: &User,
         address: &str,
@@ -88,7 +88,7 @@ impl WorkbookReplica {
         Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
     }
 
-    pub(super) fn excerpt(&mut self, user: &User, address: &str) -> Result<Value, Problem> {
+    pub(crate) fn excerpt(&mut self, user: &User, address: &str) -> Result<Value, Problem> {
         let values = self.computed()?;
         self.document.set_input_context(user.context);
         let workbook = self.document.workbook();
@@ -98,14 +98,14 @@ impl WorkbookReplica {
         Ok(json!(Excerpt { range: name(sheet, range), rows, is_cut }))
     }
 
-    pub(super) fn chart(&mut self, user: &User, id: &str, is_dark: bool) -> Result<String, Problem> {
+    pub(crate) fn chart(&mut self, user: &User, id: &str, is_dark: bool) -> Result<String, Problem> {
         let values = self.computed()?;
         self.document.set_input_context(user.context);
         excerpts::chart(self.document.workbook(), &values, id, is_dark)
     }
 
     /// Returns the document in a format, or `None` if it does not have that one.
-    pub(super) fn export(
+    pub(crate) fn export(
         &mut self,
         format: Format,
         sheet: Option<&str>,
@@ -125,7 +125,7 @@ impl WorkbookReplica {
     }
 
     /// Enters values at an address, or in new rows.
-    pub(super) fn enter(
+    pub(crate) fn enter(
         &mut self,
         user: &mut User,
         address: Option<&str>,
@@ -150,7 +150,7 @@ impl WorkbookReplica {
         Ok(json!(self.command(user, commands::read(&fields.into())?, made)?))
     }
 
-    pub(super) fn run(&mut self, user: &mut User, request: Value, made: &mut Made) -> Result<Value, Problem> {
+    pub(crate) fn run(&mut self, user: &mut User, request: Value, made: &mut Made) -> Result<Value, Problem> {
         let mut results = Vec::new();
         // Undo takes back only commands of the same request.
         self.document.forget_author(user.id);
@@ -162,7 +162,7 @@ impl WorkbookReplica {
     }
 
     /// Replaces the whole workbook by an xlsx file, or the values of one sheet by CSV or TSV.
-    pub(super) fn replace(
+    pub(crate) fn replace(
         &mut self,
         mut user: User,
         format: Format,
@@ -201,7 +201,7 @@ impl WorkbookReplica {
     }
 
     /// Makes the workbook as it was in `state`, by a new edit.
-    pub(super) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<(), Problem> {
+    pub(crate) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<(), Problem> {
         let earlier = SheetDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
         let edit = self.document.restore(&earlier).map_err(Problem::damaged)?;
         self.publish(edit, made)
@@ -256,7 +256,7 @@ impl WorkbookReplica {
     }
 
     /// Waits for the values of all formulas.
-    pub(super) fn computed(&mut self) -> Result<Arc<Values>, Problem> {
+    pub(crate) fn computed(&mut self) -> Result<Arc<Values>, Problem> {
         let evaluator = match &mut self.evaluator {
             Some(evaluator) => evaluator,
             none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),
@@ -269,7 +269,7 @@ impl WorkbookReplica {
 }
 
 /// Finds the cells of an address, of a defined name, or of a whole sheet.
-pub(super) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+pub(crate) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
     let first = Scope::new(workbook, "")?.sheet.id();
     let cells =
         workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));

@@ -154,7 +154,7 @@ impl Numbered {
 
 impl Request {
     /// Returns true if the outcome depends on the values of formulas.
-    pub(super) fn needs_values(&self) -> bool {
+    pub(crate) fn needs_values(&self) -> bool {
         match self {
             Request::Command(command) => command.operation.needs_values(),
             Request::View(view) => matches!(view, ViewRequest::Table(_)),

@@ -53,7 +53,7 @@ pub struct SheetSession {
     clients: BTreeMap<SheetClientId, SheetClient>,
     joined: u64,
     /// The people in the document.
-    pub(super) people: People,
+    pub(crate) people: People,
     /// Edits that were not handed over yet.
     edits: Vec<(Bytes, Author)>,
     /// Number of all edits.
