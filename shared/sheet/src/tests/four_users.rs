@@ -16,6 +16,7 @@ use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use super::{at, range, seen, seen_in, warnings};
 use crate::action::{DimensionRange, FontStyle};
 use crate::data::search::{Query, Replacement};
+use crate::document::genesis;
 use crate::formula::stored::{Piece, pieces};
 use crate::style::rules::{Operand, Rule, Test};
 use crate::style::{Align, Border, BorderLine};

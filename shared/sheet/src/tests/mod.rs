@@ -9,7 +9,10 @@ use rustidocs_document::Applied;
 use rustidocs_document::update::{Bounds, Pieces};
 
 use super::*;
+use crate::data::validation;
 use crate::document::genesis::FIRST_SHEET;
+use crate::document::read;
+use crate::exchange::csv;
 use crate::formula;
 
 pub(super) fn people(count: u64) -> Vec<SheetDocument> {

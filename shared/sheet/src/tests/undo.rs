@@ -5,6 +5,7 @@ use shared::limits::UNDO_STEPS_MAX;
 use super::{at, people, range, seen, sync_all, typed};
 use crate::action::DimensionRange;
 use crate::document::genesis::FIRST_SHEET;
+use crate::document::read;
 use crate::*;
 
 /// Of two writes at the same time, that of Ana remains: she has the higher client id.
