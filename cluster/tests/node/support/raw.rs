@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use rustidocs_runtime::testing::transcript::RecordedStream;
 use shared::resp::write;
 
 /// Longest time for a reply.
@@ -37,7 +38,7 @@ impl fmt::Debug for Frame {
 
 /// A blocking connection.
 pub(crate) struct Raw {
-    stream: BufReader<TcpStream>,
+    stream: BufReader<RecordedStream>,
 }
 
 impl Raw {
@@ -56,7 +57,7 @@ impl Raw {
         let stream = TcpStream::connect(address).expect("a listening server");
         stream.set_nodelay(true).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
-        Raw { stream: BufReader::new(stream) }
+        Raw { stream: BufReader::new(RecordedStream::new(stream, address)) }
     }
 
     /// Sends a request and reads its reply.

@@ -3,6 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use rustidocs_runtime::testing::transcript::RecordedStream;
 use rustidocs_runtime::testing::{Service, wait};
 use serde_json::Value;
 
@@ -63,10 +64,12 @@ pub(crate) fn send_text(
         format!("{method} {path} HTTP/1.1\r\nconnection: close\r\ncontent-length: {length}\r\n");
     request.push_str("content-type: application/json\r\n");
     host.chain(headers).for_each(|(name, value)| request.push_str(&format!("{name}: {value}\r\n")));
-    let mut stream = TcpStream::connect(address).unwrap();
+    let stream = TcpStream::connect(address).unwrap();
+    let peer = stream.peer_addr().unwrap();
+    let mut stream = RecordedStream::new(stream, peer);
     stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
     stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
-    let mut answer = Vec::new();
+    let mut answer = Vec::with_capacity(8 * 1024);
     stream.read_to_end(&mut answer).unwrap();
     Answer::read(&String::from_utf8_lossy(&answer))
 }

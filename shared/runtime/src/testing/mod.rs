@@ -20,7 +20,7 @@
 //!
 //! - [`wait`]: polling with a deadline. [`ports`]: free ports. [`folder`]: temporary folders.
 //! - [`process`]: a child process with its log. [`binary`]: paths of our programs. [`wire`]: a blocking RESP
-//!   connection.
+//!   connection. [`transcript`]: recent traffic, printed when a test fails.
 //! - [`node`]: one server. [`cluster`]: several servers. [`service`]: the document service. [`npm`]: packages
 //!   of Node.js. [`script`]: programs for Node.js. [`certificates`]: for TLS.
 //! - [`machines`]: networks that can be cut, with a cluster on them. [`guide`]: the commands of the guides on
@@ -45,6 +45,7 @@ pub mod ports;
 pub mod process;
 pub mod script;
 pub mod service;
+pub mod transcript;
 pub mod wait;
 pub mod wire;
 

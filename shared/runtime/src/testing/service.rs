@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
 use super::process::Process;
+use super::transcript::RecordedStream;
 use super::{binary, ports};
 use crate::fs::create_dir_all;
 use crate::time::Duration;
@@ -94,7 +95,8 @@ impl Service {
 
     /// Sends a request with a JSON body. Returns head and body of the reply, or `None` if there is no reply.
     pub fn request(&self, method: &str, path: &str, body: &str) -> Option<String> {
-        let mut stream = TcpStream::connect(SocketAddr::from(([127, 0, 0, 1], self.port))).ok()?;
+        let address = SocketAddr::from(([127, 0, 0, 1], self.port));
+        let mut stream = RecordedStream::new(TcpStream::connect(address).ok()?, address);
         stream.set_read_timeout(Some(Duration::from_secs(20))).ok()?;
         let request = format!(
             "{method} {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
@@ -102,7 +104,8 @@ impl Service {
             body.len()
         );
         stream.write_all(request.as_bytes()).ok()?;
-        let mut answer = Vec::new();
+        // With spare capacity, a short response is one read, and so one line of the transcript.
+        let mut answer = Vec::with_capacity(8 * 1024);
         stream.read_to_end(&mut answer).ok()?;
         Some(String::from_utf8_lossy(&answer).into_owned())
     }

@@ -5,6 +5,7 @@ use std::net::{Shutdown, SocketAddr, TcpStream};
 
 use bytes::BytesMut;
 
+use super::transcript::RecordedStream;
 use crate::time::Duration;
 use shared::resp::{Protocol, ReplyDecoder, Value, write};
 
@@ -14,7 +15,7 @@ const REPLY_DEADLINE: Duration = Duration::from_secs(20);
 /// A connection to one server. It follows no redirects.
 #[derive(Debug)]
 pub struct Wire {
-    stream: TcpStream,
+    stream: RecordedStream,
     decoder: ReplyDecoder,
     buf: BytesMut,
 }
@@ -29,6 +30,7 @@ impl Wire {
         let stream = TcpStream::connect_timeout(&address, REPLY_DEADLINE).ok()?;
         stream.set_read_timeout(Some(REPLY_DEADLINE)).ok()?;
         stream.set_nodelay(true).ok()?;
+        let stream = RecordedStream::new(stream, address);
         Some(Wire { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() })
     }
 
@@ -44,7 +46,7 @@ impl Wire {
 
     /// A second handle of the connection, so that one thread can send while another one reads.
     pub fn again(&self) -> Wire {
-        let stream = self.stream.try_clone().expect("a second handle of the socket");
+        let stream = self.stream.duplicate();
         Wire { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() }
     }
 
