@@ -44,6 +44,12 @@ fn write(client: &mut Raw, name: &str, most: usize) -> Vec<String> {
     answered
 }
 
+/// Waits until a replica has become the first shard's primary, and serves requests.
+fn wait_for_promotion(node: &Remote) {
+    wait::until("the majority elects", || node.replication("role:") == "master");
+    wait::until("the new primary serves", || raw(node).say(&format!("EXISTS {}", tag())) == ":0");
+}
+
 /// Checks the state after the partition: both copies have all answered writes, and there is no other primary
 /// of the first shard.
 fn check(spread: &Spread, primary: usize, replica: usize, answered: &[String]) {
@@ -80,7 +86,7 @@ fn a_primary_that_is_cut_off_stops_and_the_majority_goes_on() {
     assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
     let held = at_quorum.is_silent_for(Duration::from_millis(1)) || at_quorum.try_read().is_none();
     assert!(held, "its replica cannot have it");
-    wait::until("the majority elects", || new.replication("role:") == "master");
+    wait_for_promotion(new);
     let majority = write(&mut quorum(new), "majority", 200);
     assert_eq!(majority.len(), 200);
     answered.extend(majority);
@@ -115,7 +121,7 @@ fn a_primary_that_hears_all_and_is_heard_by_nobody_stops_and_is_replaced() {
     }
     println!("mute: the last at ONE after {last_one:?}");
     assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
-    wait::until("the majority elects", || new.replication("role:") == "master");
+    wait_for_promotion(new);
     let majority = write(&mut quorum(new), "majority", 50);
     assert_eq!(majority.len(), 50);
     answered.extend(majority);

@@ -318,6 +318,7 @@ fn when_an_owner_is_killed_writes_go_on_through_other_nodes_and_none_is_done_twi
         over.store(true, Ordering::Relaxed);
         counting.into_iter().map(|counting| counting.join().unwrap()).collect()
     });
+    cluster.wait_ok();
     for (key, Counted { done, unknown, slowest }) in keys.iter().zip(counted) {
         let answer = raw(cluster.node(2)).say(&format!("GET {key}"));
         let value: i64 = answer[1..].parse().unwrap();

@@ -3,6 +3,7 @@
 use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::{Wire, wait};
 
+use crate::clustering::troubles::patient_cluster;
 use crate::resharding::manual::{id, tag_below};
 
 /// Returns true if this many copies of a primary's shard are in sync.
@@ -41,10 +42,19 @@ fn owns(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
     nodes.as_str().is_some_and(|nodes| nodes.lines().any(owns))
 }
 
+/// Waits until `observer` lists `promoted` as a primary, and serves requests again.
+fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
+    let (promoted, mut observer) = (id(&mut cluster.node(promoted).wire()), cluster.node(observer).wire());
+    wait::until("the election result has spread", || {
+        let nodes = observer.call(&["CLUSTER", "NODES"]);
+        nodes.as_str().unwrap().lines().any(|line| line.starts_with(&promoted) && line.contains(" master "))
+    });
+    cluster.wait_ok();
+}
+
 #[test]
 fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_they_have_gone() {
-    let mut cluster = Cluster::ours(3, 1);
-    wait::until("all are in sync", || (0..3).all(|node| in_sync(&cluster, node, 2)));
+    let mut cluster = patient_cluster();
     let (tag, slot) = tag_below(5_000);
     let (slot, gone, stays) = (slot.to_string(), format!("{{{tag}}}gone"), format!("{{{tag}}}stays"));
     let (from, to) = (cluster.owner_of(&gone), 1);
@@ -75,6 +85,8 @@ fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_t
     let mut elected = cluster.node(from).wire();
     wait::until("it takes over again", || elected.call(&["SET", &stays, "3"]).is_ok());
     is_sent_on(&mut elected);
+    // The target replies CLUSTERDOWN until it has learned of the election.
+    wait_for_promotion(&cluster, to, from);
     let mut there = cluster.node(to).wire();
     assert!(there.call(&["ASKING"]).is_ok());
     assert_eq!(there.call(&["GET", &gone]).as_str(), Some("saved"));
@@ -156,6 +168,7 @@ fn a_slot_that_was_let_go_is_so_after_a_crash_and_for_who_is_elected() {
     cluster.node_mut(0).kill();
     let mut elected = cluster.node(3).wire();
     wait::until("its replica takes over", || stays(&mut elected) == refused);
+    wait_for_promotion(&cluster, 1, 3);
     let mut target = cluster.node(1).wire();
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
     wait::until("who was elected accepts the claim", || owns(&cluster, 3, &to_id, &slot));
