@@ -177,7 +177,7 @@ impl Screen {
         }
     }
 
-    /// Makes windows find this machine under a host name. Only root may do this.
+    /// Makes windows find this machine under a host name. The test must be `isolated`.
     pub(crate) fn knowing(mut self, name: &str) -> Screen {
         let hosts = self.folder.join("hosts");
         std::fs::write(&hosts, format!("127.0.0.1 localhost {name}\n")).expect("a file");

@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
 use rustidocs_runtime::testing::guide::{Servers, commands};
+use rustidocs_runtime::testing::machines::isolated;
 use rustidocs_runtime::testing::{Process, Script, TempFolder, office, wait};
 use serde_json::json;
 
@@ -18,75 +19,91 @@ const OFFLINE: &str = "You are offline. Your edits are kept and will merge when 
 
 #[test]
 fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() {
-    let Some(servers) = Servers::new(1) else { return };
-    let (_service, [anas_link, bens_link]) = start(&servers);
-    let mut team = Team::new(servers.address(8080), "hosting.mjs");
-    let text = team.works(&anas_link, &bens_link);
+    isolated(|| {
+        let servers = Servers::new(1);
+        let (_service, [anas_link, bens_link]) = start(&servers);
+        let mut team = Team::new(servers.address(8080), "hosting.mjs");
+        let text = team.works(&anas_link, &bens_link);
 
-    let written = "Still Ana Cleo Ben offline";
-    text.while_asleep(|| {
-        team.pages.ask("guestDestroys", json!({}));
-        team.pages.ask("ownerMends", json!({ "text": written, "cells": { "C1": "56", "C2": "offline" } }));
+        let written = "Still Ana Cleo Ben offline";
+        text.while_asleep(|| {
+            team.pages.ask("guestDestroys", json!({}));
+            team.pages
+                .ask("ownerMends", json!({ "text": written, "cells": { "C1": "56", "C2": "offline" } }));
+        });
+        text.presses(&["ctrl+End"]);
+        text.types("!");
+        text.wait_text(&format!("{written}!"));
+        team.pages.ask("show", json!({ "text": format!("{written}!"), "cells": {} }));
+        assert_eq!(team.pages.ask("faults", json!({})), json!([]));
+
+        team.pages.ask("pasteSlowly", json!({}));
+        text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
+        team.pages.ask("stayedConnected", json!({}));
     });
-    text.presses(&["ctrl+End"]);
-    text.types("!");
-    text.wait_text(&format!("{written}!"));
-    team.pages.ask("show", json!({ "text": format!("{written}!"), "cells": {} }));
-    assert_eq!(team.pages.ask("faults", json!({})), json!([]));
-
-    team.pages.ask("pasteSlowly", json!({}));
-    text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
-    team.pages.ask("stayedConnected", json!({}));
 }
 
 #[test]
 fn they_do_so_behind_nginx_under_a_path() {
-    let Some(servers) = Servers::new(1) else { return };
-    let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Let people in"));
-    let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
-    // The address without its last slash leads to the list too.
-    let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
-    Team::new(servers.address(80), "hosting.mjs")
-        .works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
-    let help = request(servers.address(80), "GET /docs/help", "", "");
-    assert!(help.contains("ws://docs.example/docs/ws"), "{help}");
+    isolated(|| {
+        let servers = Servers::new(1);
+        let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Let people in"));
+        let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
+        // The address without its last slash leads to the list too.
+        let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
+        Team::new(servers.address(80), "hosting.mjs")
+            .works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
+        let help = request(servers.address(80), "GET /docs/help", "", "");
+        assert!(help.contains("ws://docs.example/docs/ws"), "{help}");
+    });
 }
 
 #[test]
 fn they_write_minutes_with_a_picture_and_live_cells_which_a_guest_reviews_and_libreoffice_opens() {
-    let Some(servers) = Servers::new(1) else { return };
-    let (_service, [ana, ben]) = start(&servers);
-    let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
-    let links = pages.ask("begin", json!({ "ana": ana, "ben": ben }));
-    let [list, id] = ["list", "id"].map(|name| links[name].as_str().expect("an address"));
-    let ben = screen.open(&["--server", list, id], "Ben");
-    ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
-    ben.presses(&["ctrl+End"]);
-    ben.clicks("Cells or chart of a sheet");
-    ben.wait_for("the first sheet", |sight| sight.entry("Cells").as_deref() == Some("Sheet1"));
-    ben.clicks("Insert");
-    pages.ask("seeCells", json!({}));
+    isolated(|| {
+        let servers = Servers::new(1);
+        let (_service, [ana, ben]) = start(&servers);
+        let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
+        let links = pages.ask("begin", json!({ "ana": ana, "ben": ben }));
+        let [list, id] = ["list", "id"].map(|name| links[name].as_str().expect("an address"));
+        let ben = screen.open(&["--server", list, id], "Ben");
+        ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
+        ben.presses(&["ctrl+End"]);
+        ben.clicks("Cells or chart of a sheet");
+        ben.wait_for("the first sheet", |sight| sight.entry("Cells").as_deref() == Some("Sheet1"));
+        ben.clicks("Insert");
+        pages.ask("seeCells", json!({}));
 
-    pages.ask("reviewOffline", json!({}));
-    ben.wait_says(OFFLINE);
-    ben.presses(&["ctrl+Home", "End"]);
-    ben.types(" of May");
-    pages.ask("comeBack", json!({}));
-    ben.clicks("Comments");
-    ben.wait_says("Replace with: Sunday");
-    ben.clicks("Accept");
+        pages.ask("reviewOffline", json!({}));
+        ben.wait_says(OFFLINE);
+        ben.presses(&["ctrl+Home", "End"]);
+        ben.types(" of May");
+        pages.ask("comeBack", json!({}));
+        ben.clicks("Comments");
+        ben.wait_says("Replace with: Sunday");
+        ben.clicks("Accept");
 
-    let file = folder.path().join("minutes.docx");
-    assert_eq!(pages.ask("download", json!({ "file": file })), json!([]));
-    office::convert("fodt", &[&file], folder.path());
-    let read = std::fs::read_to_string(file.with_extension("fodt")).expect("the file of LibreOffice");
-    let mut rest = read.split_once("<office:body>").expect("a body").1;
-    let (table, picture) = ("<table:table ", "<draw:image");
-    for part in
-        ["<text:h ", "Minutes of May", "<text:list ", "Dates", table, "who", picture, table, "42", "Sunday"]
-    {
-        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} in {rest}")).1;
-    }
+        let file = folder.path().join("minutes.docx");
+        assert_eq!(pages.ask("download", json!({ "file": file })), json!([]));
+        office::convert("fodt", &[&file], folder.path());
+        let read = std::fs::read_to_string(file.with_extension("fodt")).expect("the file of LibreOffice");
+        let mut rest = read.split_once("<office:body>").expect("a body").1;
+        let (table, picture) = ("<table:table ", "<draw:image");
+        for part in [
+            "<text:h ",
+            "Minutes of May",
+            "<text:list ",
+            "Dates",
+            table,
+            "who",
+            picture,
+            table,
+            "42",
+            "Sunday",
+        ] {
+            rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} in {rest}")).1;
+        }
+    });
 }
 
 /// Starts the service by the guide. Returns it with the links of its owner, and of somebody who may write.

@@ -111,9 +111,7 @@ impl Replay for Together {
 
 #[test]
 fn ranges_are_recovered_at_the_same_time() {
-    if std::thread::available_parallelism().map_or(1, usize::from) == 1 {
-        return;
-    }
+    assert!(std::thread::available_parallelism().unwrap().get() > 1, "this test needs two CPUs");
     let folder = Folder::new();
     let (store, _) = Store::open(&quiet(&folder), &Recorder::default()).unwrap();
     for range in [3, 7] {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use rustidocs_runtime::testing::guide::{NAMES, Servers, commands};
+use rustidocs_runtime::testing::machines::isolated;
 use rustidocs_runtime::testing::{Process, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use tokio::runtime::Runtime;
@@ -42,8 +43,8 @@ struct Team {
 
 impl Team {
     /// One machine with a document becomes three, while people type.
-    fn grown() -> Option<Team> {
-        let servers = Servers::new(4)?;
+    fn grown() -> Team {
+        let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =
             (commands("Start"), commands("Let people in"), commands::<5>("Grow"));
         let mut alone = servers.serve(0, &start);
@@ -75,7 +76,7 @@ impl Team {
         team.wait_until_safe(2);
         assert_eq!(team.ask(2, "GET /documents/old?format=text", None).status, 200);
         team.took("growing", None);
-        Some(team)
+        team
     }
 
     fn address(&self, machine: u8) -> String {
@@ -124,6 +125,7 @@ impl Team {
                 return;
             }
             assert!(Instant::now() < deadline, "doctor does not say {words:?}:\n{said}");
+            std::thread::sleep(TYPING_PAUSE);
         }
     }
 
@@ -214,28 +216,32 @@ async fn write(
 
 #[test]
 fn three_machines_lose_nothing_whatever_happens_to_one() {
-    let Some(mut team) = Team::grown() else { return };
-    for machine in 0..cases(1, 3) {
-        team.switch_off(machine);
-        team.took("a death", Some(machine));
-        team.wait_for((machine + 1) % 3, &format!("{} does not answer", NAMES[usize::from(machine)]));
-        team.restart(machine);
-        team.wait_until_safe(machine);
-        team.took("a return", None);
-    }
-    for machine in (0..3).rev().take(cases(1, 3)) {
-        team.stop(machine);
-        team.took("a stop", Some(machine));
-        let unmounted = format!("{} --objects /mnt/objects/other", Team::start_command());
-        assert!(team.servers.try_run(machine, &unmounted).unwrap_err().contains("is not the object store"));
-        team.restart(machine);
-        team.wait_until_safe(machine);
-        team.took("an update", None);
-    }
-    if cases(false, true) {
-        machines_come_and_go(&mut team);
-    }
-    team.assert_nothing_is_lost(0);
+    isolated(|| {
+        let mut team = Team::grown();
+        for machine in 0..cases(1, 3) {
+            team.switch_off(machine);
+            team.took("a death", Some(machine));
+            team.wait_for((machine + 1) % 3, &format!("{} does not answer", NAMES[usize::from(machine)]));
+            team.restart(machine);
+            team.wait_until_safe(machine);
+            team.took("a return", None);
+        }
+        for machine in (0..3).rev().take(cases(1, 3)) {
+            team.stop(machine);
+            team.took("a stop", Some(machine));
+            let unmounted = format!("{} --objects /mnt/objects/other", Team::start_command());
+            assert!(
+                team.servers.try_run(machine, &unmounted).unwrap_err().contains("is not the object store")
+            );
+            team.restart(machine);
+            team.wait_until_safe(machine);
+            team.took("an update", None);
+        }
+        if cases(false, true) {
+            machines_come_and_go(&mut team);
+        }
+        team.assert_nothing_is_lost(0);
+    });
 }
 
 fn machines_come_and_go(team: &mut Team) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::machines::Spread;
+use rustidocs_runtime::testing::machines::{Spread, isolated};
 use rustidocs_runtime::testing::wait;
 
 use super::check_windows;
@@ -22,48 +22,52 @@ const SAVED: usize = 50;
 #[test]
 fn what_is_typed_on_both_sides_of_a_cut_network_is_there_when_it_is_whole_and_only_the_majority_saves_until_then()
  {
-    let Some(spread) = Spread::new(NODE_TIMEOUT_MS) else { return };
-    let seed = random_u64();
-    println!("seed {seed}");
-    let mut rng = Rng::from_seed(seed);
-    let services = [ALONE, OTHER].map(|machine| spread.serve(machine));
-    let token = spread.token();
-    let oracle = Arc::new(Oracle::new(services.len() * DOCUMENTS));
-    // Each side has one typist per document. The first typists are on the side that is cut off.
-    let typists: Vec<_> = (0..services.len() * DOCUMENTS)
-        .map(|number| {
-            let document = number % DOCUMENTS;
-            let services = vec![format!("{}#{token}", services[number / DOCUMENTS].test_address)];
-            let (rng, oracle) = (Rng::from_seed(rng.next_u64()), Arc::clone(&oracle));
-            let typist = Typist { number, document, services, rng, oracle };
-            (document, thread::spawn(move || typist.run()))
-        })
-        .collect();
-    let saved_by = |side: usize| -> usize {
-        let by = |document: usize| {
-            let name = format!("<{}.", side * DOCUMENTS + document);
-            oracle.words(document).saved.iter().filter(|word| word.starts_with(&name)).count()
+    isolated(|| {
+        let spread = Spread::new(NODE_TIMEOUT_MS);
+        let seed = random_u64();
+        println!("seed {seed}");
+        let mut rng = Rng::from_seed(seed);
+        let services = [ALONE, OTHER].map(|machine| spread.serve(machine));
+        let token = spread.token();
+        let oracle = Arc::new(Oracle::new(services.len() * DOCUMENTS));
+        // Each side has one typist per document. The first typists are on the side that is cut off.
+        let typists: Vec<_> = (0..services.len() * DOCUMENTS)
+            .map(|number| {
+                let document = number % DOCUMENTS;
+                let services = vec![format!("{}#{token}", services[number / DOCUMENTS].test_address)];
+                let (rng, oracle) = (Rng::from_seed(rng.next_u64()), Arc::clone(&oracle));
+                let typist = Typist { number, document, services, rng, oracle };
+                (document, thread::spawn(move || typist.run()))
+            })
+            .collect();
+        let saved_by = |side: usize| -> usize {
+            let by = |document: usize| {
+                let name = format!("<{}.", side * DOCUMENTS + document);
+                oracle.words(document).saved.iter().filter(|word| word.starts_with(&name)).count()
+            };
+            (0..DOCUMENTS).map(by).sum()
         };
-        (0..DOCUMENTS).map(by).sum()
-    };
-    let more_is_saved = |side: usize| {
-        let before = saved_by(side);
-        wait::until("more words are saved", || saved_by(side) >= before + SAVED);
-    };
-    more_is_saved(0);
-    more_is_saved(1);
+        let more_is_saved = |side: usize| {
+            let before = saved_by(side);
+            wait::until("more words are saved", || saved_by(side) >= before + SAVED);
+        };
+        more_is_saved(0);
+        more_is_saved(1);
 
-    spread.machines.cut(ALONE);
-    wait::until("the majority elects", || spread.nodes[3].replication("role:") == "master");
-    let alone = saved_by(0);
-    more_is_saved(1);
-    assert_eq!(saved_by(0), alone, "nobody could keep that if this machine were lost");
+        spread.machines.cut(ALONE);
+        wait::until("the majority elects", || spread.nodes[3].replication("role:") == "master");
+        let alone = saved_by(0);
+        more_is_saved(1);
+        assert_eq!(saved_by(0), alone, "nobody could keep that if this machine were lost");
 
-    spread.machines.join(ALONE);
-    more_is_saved(0);
-    more_is_saved(1);
-    oracle.stop();
-    let texts: Vec<(usize, String)> =
-        typists.into_iter().map(|(document, typist)| (document, typist.join().expect("a typist"))).collect();
-    check_windows(&texts, &oracle);
+        spread.machines.join(ALONE);
+        more_is_saved(0);
+        more_is_saved(1);
+        oracle.stop();
+        let texts: Vec<(usize, String)> = typists
+            .into_iter()
+            .map(|(document, typist)| (document, typist.join().expect("a typist")))
+            .collect();
+        check_windows(&texts, &oracle);
+    });
 }

@@ -39,12 +39,12 @@ pub struct Servers {
 }
 
 impl Servers {
-    /// Returns `None` if this user may not make namespaces.
-    pub fn new(count: u8) -> Option<Servers> {
-        let servers = Servers { machines: Machines::new(count)?, folder: TempFolder::new("hosting") };
+    /// Creates `count` servers. Call it once, inside [`machines::isolated`].
+    pub fn new(count: u8) -> Servers {
+        let servers = Servers { machines: Machines::new(count), folder: TempFolder::new("hosting") };
         (0..count).for_each(|machine| fs::create_dir(servers.data(machine)).expect("a folder"));
         servers.name_addresses(&(0..count).collect::<Vec<_>>());
-        Some(servers)
+        servers
     }
 
     /// Makes the name of each machine lead to the address with this number.
@@ -119,7 +119,8 @@ impl Servers {
         let (site, folder) = (site.expect("the guide has a site"), self.folder.path());
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {kind};"));
-        let main = "daemon off; master_process off; pid nginx.pid; events {}";
+        // In a user namespace, root is the only user.
+        let main = "user root; daemon off; master_process off; pid nginx.pid; events {}";
         let settings = format!("{main} http {{ access_log off; {} {site} }}", temporary.concat());
         fs::write(folder.join("nginx.conf"), settings).expect("a file");
         let mut nginx = self.start(0, &format!("nginx -e stderr -p {} -c nginx.conf", folder.display()));

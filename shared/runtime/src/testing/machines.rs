@@ -16,33 +16,56 @@ use super::{Process, TempFolder, Wire, binary, wait};
 const FIRST_PORT: u16 = 7000;
 /// Port of the document service on a machine.
 const SERVICE_PORT: u16 = 8080;
+/// Name of the namespace that holds the bridge.
+const SWITCH: &str = "switch";
 
-/// Namespaces, links and the bridge. All of them are removed when this is dropped.
+/// Environment variable that is set for the child process of [`isolated`].
+const ISOLATED: &str = "RUSTIDOCS_TEST_ISOLATED";
+
+/// Runs the current test in a child process with a private network, where `body` can create [`Machines`].
+/// This needs no root privileges, and other tests see no network changes.
+///
+/// List each such test in `xtask/src/test/requirements.rs`, so that it is reported as skipped on systems
+/// that forbid namespaces.
+pub fn isolated(body: impl FnOnce()) {
+    if std::env::var_os(ISOLATED).is_some() {
+        return body();
+    }
+    let thread = std::thread::current();
+    let test = thread.name().filter(|name| name.contains("::")).expect("a thread named after its test");
+    let status = Command::new("sh")
+        .args(["-c", include_str!("isolate.sh"), "isolate"])
+        .arg(std::env::current_exe().expect("the path of the running test"))
+        .args([test, "--exact", "--nocapture"])
+        .env(ISOLATED, "1")
+        .status()
+        .expect("a shell");
+    assert!(status.success(), "the isolated test failed: {status}");
+}
+
+/// Namespaces, links and the bridge. The kernel removes them when the [`isolated`] test ends.
 #[derive(Debug)]
 pub struct Machines {
     count: u8,
 }
 
 impl Machines {
-    /// Makes `count` machines. Only root may do this. For other users it prints a message and returns `None`.
-    pub fn new(count: u8) -> Option<Machines> {
-        if !rustix::process::geteuid().is_root() {
-            eprintln!("not tested: only root may make network namespaces (ip netns add)");
-            return None;
-        }
+    /// Creates `count` machines. Call it once, inside [`isolated`].
+    pub fn new(count: u8) -> Machines {
+        assert!(std::env::var_os(ISOLATED).is_some(), "wrap this test in `machines::isolated`");
         let machines = Machines { count };
         machines.build();
-        Some(machines)
+        machines
     }
 
     /// Cuts the connection between a machine and all others, in both directions.
     pub fn cut(&self, machine: u8) {
-        self.ip(&["-n", &self.switch(), "link", "set", &format!("to{machine}"), "down"]);
+        self.ip(&["-n", SWITCH, "link", "set", &format!("to{machine}"), "down"]);
     }
 
     /// Ends [`Machines::cut`].
     pub fn join(&self, machine: u8) {
-        self.ip(&["-n", &self.switch(), "link", "set", &format!("to{machine}"), "up"]);
+        self.ip(&["-n", SWITCH, "link", "set", &format!("to{machine}"), "up"]);
     }
 
     /// Kills all processes of a machine, after its network has gone silent. [`Machines::join`] ends that.
@@ -89,7 +112,7 @@ impl Machines {
     /// Address of one side of the link between the test and a machine. The range is reserved for network
     /// benchmarks (RFC 2544), so no real network uses it.
     fn test_link_address(&self, machine: u8, side: u32) -> Ipv4Addr {
-        let network = u32::from(Ipv4Addr::new(198, 18, 0, 0)) + (std::process::id() % 8_192) * 16;
+        let network = u32::from(Ipv4Addr::new(198, 18, 0, 0));
         Ipv4Addr::from(network + u32::from(machine) * 4 + side)
     }
 
@@ -112,34 +135,24 @@ impl Machines {
     }
 
     fn name(&self, machine: u8) -> String {
-        format!("rd{}-{machine}", std::process::id())
-    }
-
-    /// Name of the test's end of the link to a machine.
-    fn handle(&self, machine: u8) -> String {
-        format!("rd{}d{machine}", std::process::id())
-    }
-
-    fn switch(&self) -> String {
-        format!("rd{}-s", std::process::id())
+        format!("machine{machine}")
     }
 
     fn build(&self) {
-        let switch = self.switch();
-        self.ip(&["netns", "add", &switch]);
-        self.ip(&["-n", &switch, "link", "add", "bridge", "type", "bridge"]);
-        self.ip(&["-n", &switch, "link", "set", "bridge", "up"]);
+        self.ip(&["netns", "add", SWITCH]);
+        self.ip(&["-n", SWITCH, "link", "add", "bridge", "type", "bridge"]);
+        self.ip(&["-n", SWITCH, "link", "set", "bridge", "up"]);
         for machine in 0..self.count {
             let (name, to) = (self.name(machine), format!("to{machine}"));
             self.ip(&["netns", "add", &name]);
             self.ip(&["-n", &name, "link", "set", "lo", "up"]);
             self.ip(&[
-                "-n", &name, "link", "add", "net", "type", "veth", "peer", "name", &to, "netns", &switch,
+                "-n", &name, "link", "add", "net", "type", "veth", "peer", "name", &to, "netns", SWITCH,
             ]);
-            self.ip(&["-n", &switch, "link", "set", &to, "master", "bridge", "up"]);
+            self.ip(&["-n", SWITCH, "link", "set", &to, "master", "bridge", "up"]);
             self.ip(&["-n", &name, "addr", "add", &format!("{}/24", address(machine)), "dev", "net"]);
             self.ip(&["-n", &name, "link", "set", "net", "up"]);
-            let here = self.handle(machine);
+            let here = format!("test{machine}");
             self.ip(&["link", "add", &here, "type", "veth", "peer", "name", "test", "netns", &name]);
             self.ip(&["addr", "add", &format!("{}/30", self.test_link_address(machine, 1)), "dev", &here]);
             // An IPv6 address would appear a second or two later, and Chromium ends its requests then.
@@ -162,19 +175,6 @@ impl Machines {
         let output = Command::new("ip").args(words).output().expect("ip (package iproute2)");
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "ip {}: {error}", words.join(" "));
-    }
-}
-
-impl Drop for Machines {
-    fn drop(&mut self) {
-        // If one of them does not exist, there is nothing to remove. Links disappear with their namespaces,
-        // but later than this function returns. Their names must be free for the next machines, so they are
-        // removed first.
-        for machine in 0..self.count {
-            drop(Command::new("ip").args(["link", "del", &self.handle(machine)]).output());
-        }
-        let names = (0..self.count).map(|machine| self.name(machine)).chain([self.switch()]);
-        names.for_each(|name| drop(Command::new("ip").args(["netns", "del", &name]).output()));
     }
 }
 
@@ -238,9 +238,9 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// Starts such a cluster, and waits until it is in sync. Returns `None` if namespaces cannot be made.
-    pub fn new(timeout_ms: u64) -> Option<Spread> {
-        let machines = Machines::new(3)?;
+    /// Starts such a cluster, and waits until it is in sync.
+    pub fn new(timeout_ms: u64) -> Spread {
+        let machines = Machines::new(3);
         let folder = TempFolder::new("machines");
         // The replica of primary n is on the machine before it.
         let places = [(0, 0), (1, 0), (2, 0), (2, 1), (0, 1), (1, 1)];
@@ -250,7 +250,7 @@ impl Spread {
             .collect();
         let spread = Spread { nodes, machines, folder };
         spread.form();
-        Some(spread)
+        spread
     }
 
     fn form(&self) {

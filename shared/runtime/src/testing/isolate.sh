@@ -1,0 +1,14 @@
+#!/bin/sh
+# Runs a command in private network and mount namespaces, where it can use `ip netns`. Without root, it also
+# creates a user namespace.
+set -eu
+[ "$(id -u)" = 0 ] || map_root=--map-root-user
+
+# X servers on different networks choose the same display number, so their socket files must be private too.
+exec unshare ${map_root-} --net --mount sh -euc '
+    mount -n -t tmpfs tmpfs /run
+    mkdir -p -m 1777 /tmp/.X11-unix
+    mount -n -t tmpfs tmpfs /tmp/.X11-unix
+    ip link set lo up
+    exec "$@"
+' isolate "$@"
