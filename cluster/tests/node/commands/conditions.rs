@@ -72,12 +72,17 @@ fn check(client: &mut Raw, who: &str) {
     }
 }
 
-/// Debian's redis-server lacks these commands. `cargo xtask test --other-servers` brings servers with them.
 #[test]
-fn replies_are_those_of_redis_and_valkey() {
+fn replies_match_the_recorded_ones() {
     let server = Server::start(&[]);
     check(&mut server.connect(), "");
-    let Some(program) = binary::other_server() else { return };
+}
+
+/// Debian's redis-server lacks these commands.
+#[test]
+fn other_server_gives_the_same_replies() {
+    let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
+    let server = Server::start(&[]);
     let folder = TempFolder::new("conditions");
     let other = Node::redis(folder.path(), &[]);
     let (mut ours, mut other) = (server.connect(), Raw::connect(other.port(), false));

@@ -16,6 +16,7 @@ use crate::conformance::templates::{Generator, groups};
 use crate::durability::recovery::{SAVED, kill_and_start};
 use crate::replication::{in_sync, primary, replica_of, rewrite};
 use crate::support::raw::{Frame, Raw};
+use crate::support::redis_data::is_valkey;
 use crate::support::server::Server;
 
 /// The streams of the templates. They lie in different slots.
@@ -57,12 +58,17 @@ fn timeless(frame: &mut Frame) {
 /// Debian's Redis 7.0 creates a consumer only when it gets an entry, and miscounts `entries-read` after a
 /// deletion. `cargo xtask test --other-servers` compares these too, with Valkey.
 #[test]
-fn replies_to_random_commands_are_those_of_redis_and_valkey() {
-    let other_server = binary::other_server();
-    let valkey = other_server.as_ref().is_some_and(|program| program.ends_with("valkey-server"));
-    if other_server.is_some() && !valkey {
-        return;
-    }
+fn replies_to_random_commands_match_redis() {
+    compare_random_commands(false);
+}
+
+#[test]
+fn other_server_valkey_gives_the_same_replies() {
+    assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
+    compare_random_commands(true);
+}
+
+fn compare_random_commands(valkey: bool) {
     let mut left_out = vec!["radix-tree-keys", "radix-tree-nodes"];
     left_out.extend(["entries-read", "lag", "inactive", "active-time"].iter().filter(|_| !valkey));
     let (folder, seed) = (TempFolder::new("groups"), seed());

@@ -8,10 +8,11 @@ use std::fs;
 
 use cluster::config::names::{self, Meaning, ROWS};
 use cluster::server::command::table;
-use rustidocs_runtime::testing::{Node, TempFolder, binary};
+use rustidocs_runtime::testing::{Node, TempFolder};
 
 use crate::replication::primary;
 use crate::support::raw::Raw;
+use crate::support::redis_data::is_valkey;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/COMPATIBILITY.md");
 
@@ -130,9 +131,11 @@ fn the_page_names_everything_of_valkey_that_is_missing() {
         fs::write(PAGE, due).unwrap();
         panic!("{PAGE} was out of date, and is written anew");
     }
-    if !binary::other_server().is_some_and(|program| program.ends_with("valkey-server")) {
-        return;
-    }
+}
+
+#[test]
+fn other_server_valkey_has_the_listed_names() {
+    assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
     let folder = TempFolder::new("compatibility");
     let valkey = Node::redis(folder.path(), &[]);
     let words = |request: &[&str], step: usize| {

@@ -1,9 +1,10 @@
 //! What Valkey has added to CLIENT: filters of LIST and KILL, and CAPA.
 
-use rustidocs_runtime::testing::{Node, TempFolder, binary, wait};
+use rustidocs_runtime::testing::{Node, TempFolder, wait};
 
 use crate::replication::{primary, replica_of};
 use crate::support::raw::Raw;
+use crate::support::redis_data::is_valkey;
 
 /// Filters, with the names of the clients that pass, or the beginning of the error. The client `me` asks.
 const FILTERS: &str = "
@@ -86,18 +87,21 @@ fn check_redirects(primary_port: u16, replica_port: u16) {
     }
 }
 
-/// Debian's redis-server has none of this. `cargo xtask test --other-servers` brings Valkey.
 #[test]
-fn replies_are_those_of_valkey() {
+fn replies_match_the_recorded_ones() {
     let primary = primary();
     let replica = replica_of(&primary);
     check_filters(primary.node.port());
     check_redirects(primary.node.port(), replica.node.port());
-    if binary::other_server().is_some_and(|program| program.ends_with("valkey-server")) {
-        let folder = TempFolder::new("filters");
-        let primary = Node::redis(folder.path(), &[]);
-        check_filters(primary.port());
-        let replica = Node::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
-        check_redirects(primary.port(), replica.port());
-    }
+}
+
+/// Debian's redis-server has none of this.
+#[test]
+fn other_server_valkey_gives_the_same_replies() {
+    assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
+    let folder = TempFolder::new("filters");
+    let primary = Node::redis(folder.path(), &[]);
+    check_filters(primary.port());
+    let replica = Node::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
+    check_redirects(primary.port(), replica.port());
 }
