@@ -216,6 +216,11 @@ mod tests {
     }
 
     #[test]
+    fn saves_every_three_seconds_by_default() {
+        assert_eq!(settings("--cluster redis://db").unwrap().save_every, Duration::from_secs(3));
+    }
+
+    #[test]
     fn several_urls_are_one_cluster() {
         let settings =
             settings("--cluster redis://ana:w%3Ard@10.0.0.1:7001 --cluster redis://db/ --save-every 250ms")

@@ -159,18 +159,20 @@ fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another
     let (old, new) = (cluster.node(0), cluster.node(3));
     let keys: Vec<String> =
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(9).collect();
-    let levels = [Level::One, Level::Quorum, Level::Saved].into_iter().cycle();
+    // Clients at ONE never wait for the replica. They start last, so that they cannot get far ahead of it.
+    let levels = [Level::Saved, Level::Quorum, Level::One];
     let answers: Vec<AtomicU64> = keys.iter().map(|_| AtomicU64::new(0)).collect();
     let stop = &AtomicBool::new(false);
     thread::scope(|scope| {
         let _stops = Stops(stop);
-        let clients: Vec<_> = (keys.iter().zip(&answers).zip(levels))
-            .map(|((key, answers), level)| {
-                scope.spawn(move || count_up(old.port(), key, level, answers, stop))
-            })
-            .collect();
         let busy = |answers: &AtomicU64| answers.load(Ordering::Relaxed) > 20 * PIPELINE as u64;
-        wait::until("every client has had answers", || answers.iter().all(busy));
+        let mut clients = Vec::new();
+        for ((keys, answers), level) in keys.chunks(3).zip(answers.chunks(3)).zip(levels) {
+            for (key, answers) in keys.iter().zip(answers) {
+                clients.push(scope.spawn(move || count_up(old.port(), key, level, answers, stop)));
+            }
+            wait::until("every client has had answers", || answers.iter().all(busy));
+        }
         old.process().unwrap().pause();
         let stopped = Instant::now();
         wait::until("the replica takes over", || replication(new, "role:") == "master");

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use rustidocs_document::people::person::PALETTE;
 use rustidocs_runtime::testing::wait;
-use rustidocs_runtime::time::Instant;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, SheetDocument};
 use serde_json::{Value, json};
@@ -372,9 +371,9 @@ async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
             .say(json!({ "n": 100 + number, "do": "type", "sheet": "s0", "at": [5, 5], "text": text }))
             .await;
     }
-    let begun = Instant::now();
     ana.types("A1", "still here").await;
-    assert!(begun.elapsed().as_secs() < 2, "{:?}", begun.elapsed());
+    let last = (2 * SHEET_MESSAGES_BURST_MAX - 1).to_string();
+    assert_ne!(ana.text("F6"), last, "Ana's edit was queued behind all of Mallory's");
     assert_eq!(ana.text("A1"), "still here");
     mallory.send(Frame::Binary(vec![0, 1, 2].into())).await;
     assert_eq!(mallory.wait_closed().await.code, 4400);

@@ -12,16 +12,14 @@ use crate::support::resp::{log_length, owner, snapshot, spublish, stored_text, w
 use crate::support::stage::{Stage, service_on};
 use crate::support::ws::{Ws, new_doc, typed};
 
+/// The tests of `room::save::ticker` check the timing, on a simulated clock.
 #[tokio::test]
-async fn a_changed_document_is_at_its_key_within_seconds_and_its_log_is_trimmed() {
+async fn a_changed_document_is_saved_at_its_key_and_its_log_is_trimmed() {
     let stage = Stage::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    let typed_at = std::time::Instant::now();
     ana.type_in("line one\nline two").await;
     ana.seen().await;
     wait_snapshot(&stage.cluster, "notes", "line one\nline two");
-    let took = typed_at.elapsed();
-    assert!(took.as_millis() < 4_500, "every 3 s by default, took {took:?}");
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
     let mut wire = owner(&stage.cluster, "notes");

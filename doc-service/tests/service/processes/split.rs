@@ -11,7 +11,7 @@ use super::check_windows;
 use super::oracle::{DOCUMENTS, Oracle};
 use super::typist::Typist;
 
-const NODE_TIMEOUT_MS: u64 = 1_000;
+const NODE_TIMEOUT_MS: u64 = 3_000;
 /// The machine that is cut off. It has a service, a primary, and the replica of another primary.
 const ALONE: u8 = 0;
 /// One of the remaining machines.

@@ -148,7 +148,8 @@ async fn a_client_that_asks_is_told_its_right_first_and_whenever_it_changes() {
 #[tokio::test]
 async fn a_token_ends_at_its_time_and_an_end_is_final() {
     let (stage, _) = stage();
-    let claims = json!({ "document": "notes", "role": "write", "exp": after_s(4) });
+    let expires = after_s(8);
+    let claims = json!({ "document": "notes", "role": "write", "exp": expires });
     // The host signs with its own key.
     let token = forged(json!({ "alg": "EdDSA" }), claims, by_key(7));
     let mut ben = Ws::join(&stage.address(), &format!("notes?token={token}")).await;
@@ -156,6 +157,7 @@ async fn a_token_ends_at_its_time_and_an_end_is_final() {
     ben.seen().await;
     let closed = ben.wait_closed().await;
     assert!(closed.code == 4401 && closed.reason.contains("has expired"), "{closed:?}");
+    assert!(after_s(0) >= expires, "closed before the token expired");
     assert_eq!(ask(&stage.service, &token, "GET", "/documents/notes", None).status, 401);
 }
 
