@@ -58,6 +58,8 @@ pub use export::export;
 pub use import::{Imported, Options};
 pub use losses::Losses;
 pub use process::serve_if_asked;
+#[cfg(any(test, feature = "testing"))]
+pub use xls::fuzz::read_xls_records;
 
 /// A kind of file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -7,12 +7,12 @@
 //! - `worksheet`: those of one sheet. `calamine` reads its values.
 //! - `styles`: fonts, formats, fills and borders. `formula`: formulas.
 //! - `rules`: conditional formats. `drawings`: pictures, text boxes and the places of `charts`.
-//! - `parts`: the xlsx file.
+//! - `parts`: the xlsx file. `fuzz`: the body of the fuzz target.
 
 use std::collections::HashMap;
 use std::io::{Cursor, Read};
 
-use calamine::Reader;
+use calamine::{Data, Range, Reader};
 use quick_xml::escape::escape;
 use rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{Locale, Position};
@@ -29,6 +29,8 @@ use super::{FileError, binary, xlsx};
 mod charts;
 mod drawings;
 mod formula;
+#[cfg(any(test, feature = "testing"))]
+pub(super) mod fuzz;
 pub(super) mod parts;
 mod records;
 mod rules;
@@ -86,16 +88,36 @@ pub(super) fn is_biff8(file: &[u8]) -> bool {
 /// Reads a file.
 pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Losses), FileError> {
     let stream = stream(file, file.len()).map_err(damaged)?;
+    let (globals, losses) = read_globals(&stream)?;
+    let mut xls = binary::open_xls(file)?;
+    let is_1904 = xls.has_1904_epoch();
+    let values = |id| xls.worksheet_range_at(id).ok_or(FileError::Unknown)?.map_err(damaged);
+    read_sheets(&stream, &globals, losses, is_1904, locale, values)
+}
+
+/// Reads the records that precede the first sheet.
+fn read_globals(stream: &[u8]) -> Result<(Globals, Losses), FileError> {
     let (mut globals, mut losses) = (Globals::default(), Losses::default());
-    for (kind, bytes) in records::records(&stream).take_while(|(kind, _)| *kind != records::EOF) {
+    for (kind, bytes) in records::records(stream).take_while(|(kind, _)| *kind != records::EOF) {
         match kind {
             records::FILE_PASS => return Err(FileError::Locked),
             records::OB_PROJ => losses.add(Lost::Macros, 1),
             _ => globals.take(kind, Fields(&bytes)).ok_or_else(|| damaged("a record is too short"))?,
         }
     }
-    let mut values = binary::open_xls(file)?;
-    losses.add(Lost::RichTexts, records::rich_texts(&stream));
+    Ok((globals, losses))
+}
+
+/// Reads all sheets. `values` returns the cell values of the sheet with a given index.
+fn read_sheets(
+    stream: &[u8],
+    globals: &Globals,
+    mut losses: Losses,
+    is_1904: bool,
+    locale: &Locale,
+    mut values: impl FnMut(usize) -> Result<Range<Data>, FileError>,
+) -> Result<(ImportedWorkbook, Losses), FileError> {
+    losses.add(Lost::RichTexts, records::rich_texts(stream));
     let (mut parts, mut listed) = (Parts::default(), String::new());
     drawings::add_pictures(&globals.drawing_group, &mut parts);
     let (mut notes, mut iterates) = (HashMap::new(), false);
@@ -108,26 +130,25 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         if sheet.is_chart {
             drawings::add_chart_sheet(
                 id,
-                &charts::read(&mut records::records(own).skip(1), &globals),
+                &charts::read(&mut records::records(own).skip(1), globals),
                 &mut parts,
             );
             continue;
         }
-        let values = values.worksheet_range_at(id).ok_or(FileError::Unknown)?.map_err(damaged)?;
-        let mut sheet = Worksheet::read(own, &globals, &mut losses);
-        sheet.write(id, &values, &globals, &mut parts, &mut losses);
+        let values = values(id)?;
+        let mut sheet = Worksheet::read(own, globals, &mut losses);
+        sheet.write(id, &values, globals, &mut parts, &mut losses);
         iterates |= sheet.iterates;
         notes.insert(name, sheet.notes);
     }
     let workbook = format!(
-        "<workbook xmlns:r='{RELATIONSHIPS}'><workbookPr date1904='{}'/><sheets>{listed}</sheets>\
+        "<workbook xmlns:r='{RELATIONSHIPS}'><workbookPr date1904='{is_1904}'/><sheets>{listed}</sheets>\
          <definedNames>{}</definedNames><calcPr iterate='{iterates}'/></workbook>",
-        values.has_1904_epoch(),
         globals.defined_names()
     );
     parts.relate("", "officeDocument", WORKBOOK);
     parts.add(WORKBOOK, workbook);
-    parts.add("xl/styles.xml", styles::style_sheet(&stream, &globals.palette));
+    parts.add("xl/styles.xml", styles::style_sheet(stream, &globals.palette));
     let (mut book, more) = xlsx::read(&parts.into_file().map_err(damaged)?, locale)?;
     for sheet in &mut book.sheets {
         sheet.notes.extend(notes.remove(&sheet.name).unwrap_or_default());

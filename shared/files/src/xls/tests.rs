@@ -5,7 +5,8 @@ use rust_xlsxwriter::{
     ConditionalFormatFormula, DataValidation, Format, FormatAlign, FormatBorder, Image, Note, Shape,
     Workbook, Worksheet, XlsxError,
 };
-use rustidocs_runtime::testing::{TempFolder, office};
+use rustidocs_runtime::rng::{Rng, random_u64};
+use rustidocs_runtime::testing::{TempFolder, cases, office};
 use rustidocs_sheet::exchange::imported_workbook::ImportedChart;
 
 use crate::look_tests::rendered;
@@ -92,12 +93,43 @@ fn add_looks(sheet: &mut Worksheet) -> Result<(), XlsxError> {
     sheet.insert_shape_with_offset(35, 3, &Shape::textbox().set_text("Two\nlines"), 9, 9).map(drop)
 }
 
+fn to_xls(xlsx: &[u8]) -> Vec<u8> {
+    let folder = TempFolder::new("xls");
+    std::fs::write(folder.path().join("book.xlsx"), xlsx).unwrap();
+    office::convert("xls", &[&folder.path().join("book.xlsx")], folder.path());
+    std::fs::read(folder.path().join("book.xls")).unwrap()
+}
+
+#[test]
+fn corrupted_records_never_cause_a_panic() {
+    let xls = to_xls(&xlsx().unwrap());
+    let stream = super::stream(&xls, xls.len()).unwrap();
+    assert!(crate::read_xls_records(&stream));
+    // Only record bodies are corrupted: after a bad length, nothing more would be read.
+    let (mut bodies, mut start) = (Vec::new(), 0);
+    while let Some([_, length]) = stream.get(start..).and_then(|rest| super::Fields(rest).words()) {
+        bodies.extend((length > 0).then_some((start + 4, length)));
+        start += 4 + length;
+    }
+    let seed = cases(1, random_u64());
+    println!("seed {seed}");
+    let (mut rng, mut accepted) = (Rng::from_seed(seed), 0);
+    for _ in 0..cases(100, 3_000) {
+        let mut corrupted = stream.clone();
+        for _ in 0..40 {
+            let (start, length) = bodies[rng.below(bodies.len() as u64) as usize];
+            let byte = [0, 0xff, rng.next_u64() as u8][rng.below(3) as usize];
+            corrupted[start + rng.below(length as u64) as usize] = byte;
+        }
+        accepted += usize::from(crate::read_xls_records(&corrupted));
+    }
+    assert!(accepted >= 20, "only {accepted} inputs were read to the end");
+}
+
 #[test]
 fn an_xls_file_has_the_formulas_and_looks_of_the_same_xlsx_file() {
-    let (folder, xlsx) = (TempFolder::new("xls"), xlsx().unwrap());
-    std::fs::write(folder.path().join("book.xlsx"), &xlsx).unwrap();
-    office::convert("xls", &[&folder.path().join("book.xlsx")], folder.path());
-    let xls = std::fs::read(folder.path().join("book.xls")).unwrap();
+    let xlsx = xlsx().unwrap();
+    let xls = to_xls(&xlsx);
     let [(new, _), (old, losses)] = [&xlsx, &xls].map(|file| document(file));
     assert_eq!([Lost::Formulas, Lost::Values, Lost::Names].map(|what| losses.count(what)), [0; 3]);
     for name in (1..=FORMULAS.len()).map(|row| format!("C{row}")).chain(["E1".to_owned()]) {
