@@ -55,6 +55,7 @@ cargo xtask COMMAND
                         a part of --all: Redis 7.0's own tests, on our node and on redis-server
   test --package [--programs DIR]
                         a part of --all: checks the packages, and installs them in a new Debian 12
+  test --fuzz [TARGET]… a part of --all: every fuzz target, or the named ones, for a minute each
   test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba
   sim [meta] [--seeds N] [--from S]
                      simulate a whole cluster, its clients and what goes wrong, a process a seed

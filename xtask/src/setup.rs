@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::Outcome;
-use crate::child::finish;
+use crate::child::{cargo_command, finish};
 use crate::repository::root;
 use crate::web;
 
@@ -155,6 +155,16 @@ pub(crate) fn nextest() -> Outcome {
     let mut cargo = Command::new("cargo");
     cargo.args(["install", "--locked", "--quiet", NEXTEST.0, "--version", NEXTEST.1]);
     finish(cargo)
+}
+
+/// Installs a tool from crates.io into `target/`, unless this version is there. Returns its path.
+pub(crate) fn cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
+    let tools = root().join("target/tools");
+    let mut install = cargo_command();
+    install.args(["install", name, "--version", version, "--locked", "--debug", "--quiet", "--root"]);
+    install.arg(&tools);
+    finish(install)?;
+    Ok(tools.join("bin").join(name))
 }
 
 /// Installs packages of Node.js for every test folder with a lock file.

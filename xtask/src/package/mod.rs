@@ -73,7 +73,7 @@ pub(crate) fn package(arguments: &[String]) -> Outcome {
         _ => return Err("the only option is --programs DIR".to_owned()),
     };
     setup::install(TOOLS)?;
-    let cargo_deb = cargo_deb()?;
+    let cargo_deb = setup::cargo_tool("cargo-deb", CARGO_DEB)?;
     if programs.canonicalize().is_ok_and(|programs| programs.starts_with(folder())) {
         return Err(format!("{} is emptied first, so the programs cannot be in it", folder().display()));
     }
@@ -124,25 +124,6 @@ fn build() -> Result<PathBuf, String> {
     }
     finish(cargo)?;
     Ok(built("release"))
-}
-
-/// Installs cargo-deb into `target/`, unless this version is there. Returns the program.
-fn cargo_deb() -> Result<PathBuf, String> {
-    let tools = root().join("target/tools");
-    let mut install = cargo_command();
-    install.args([
-        "install",
-        "cargo-deb",
-        "--version",
-        CARGO_DEB,
-        "--locked",
-        "--debug",
-        "--quiet",
-        "--root",
-    ]);
-    install.arg(&tools);
-    finish(install)?;
-    Ok(tools.join("bin/cargo-deb"))
 }
 
 /// Strips the programs of a package, and generates its files for `/usr/share`.

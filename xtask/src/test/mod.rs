@@ -1,4 +1,13 @@
 //! Runs the tests.
+//!
+//! # Layout
+//!
+//! - [`requirements`]: tests that cannot run on this machine. [`timings`]: the slowest tests.
+//! - [`fuzz`]: the fuzz targets.
+
+mod fuzz;
+mod requirements;
+mod timings;
 
 use std::num::NonZero;
 use std::path::PathBuf;
@@ -20,10 +29,9 @@ const TESTS_PER_CORE: usize = 2;
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
 /// The tests of the service whose outcome depends on the server, and those of commands that Redis 7.0 lacks.
-const ON_OTHER_SERVERS: &str = "binary(node) & test(/::(client_filters|compatibility)::/) \
+const ON_OTHER_SERVERS: &str = "binary(node) & test(::other_server_) \
     | binary(node) & test(/^interop::(following_redis|from_redis|rdb_payloads)::/) \
-    | binary(node) & test(/^commands::(consumer_groups::(replies|the_append)|hyperloglogs::bytes)/) \
-    | binary(node) & test(/^commands::(conditions|field_expiry)::replies/) | binary(service) \
+    | binary(node) & test(/^commands::(consumer_groups::the_append|hyperloglogs::bytes)/) | binary(service) \
     & test(/::(outage|control|disk|foreign|health|http|lease|race|permissions|saving|two_services|yjs)::/)";
 
 /// The version of SeaweedFS, and the tests that run on its S3.
@@ -40,6 +48,9 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     }
     if let Some((_, units)) = arguments.split_first().filter(|(first, _)| *first == "--redis-suite") {
         return redis_suite::test(units);
+    }
+    if let Some((_, targets)) = arguments.split_first().filter(|(first, _)| *first == "--fuzz") {
+        return fuzz::test(targets);
     }
     setup::packages(setup::Purpose::Test)?;
     setup::nextest()?;
@@ -64,14 +75,15 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     // Always all crates: with a part of them, cargo would build their dependencies again.
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
     let mut words = arguments.iter();
-    let mut deep = false;
+    let (mut deep, mut selected) = (false, Vec::new());
     while let Some(word) = words.next() {
         match word.as_str() {
             "--all" => deep = true,
             "-p" | "--package" => {
                 let name = words.next().ok_or_else(|| format!("{word} takes the name of a crate"))?;
-                nextest.args(["-E", &format!("package({name})")]);
+                selected.push(format!("package({name})"));
             }
+            "-E" | "--filterset" => selected.push(words.next().ok_or("-E takes a filterset")?.clone()),
             _ => _ = nextest.arg(word),
         }
     }
@@ -82,14 +94,30 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
         programs::install()?;
         nextest.env(DEEP.0, DEEP.1).args(["--ignore-default-filter", "--features", "failover-model/deep"]);
     }
-    finish(nextest)?;
+    let skips = requirements::skips(cores)?;
+    // nextest takes the union of several filtersets, so the exclusions must be part of a single one.
+    let selected = if selected.is_empty() { "all()".to_owned() } else { selected.join(" | ") };
+    let skipped: String = skips.iter().map(|skip| format!(" - {}", skip.tests)).collect();
+    nextest.args(["-E", &format!("({selected}) - test(::other_server_){skipped}")]);
+    let outcome = timings::run_and_report(nextest);
+    for skip in skips {
+        println!("xtask: SKIPPED {}: {}", skip.tests, skip.reason);
+    }
+    outcome?;
     if arguments.len() > usize::from(deep) {
         return Ok(());
     }
     web::run("test")?;
     sim::test(deep)?;
-    let parts =
-        [examples, openapi::test, || package::test(&[]), on_s3, || redis_suite::test(&[]), on_other_servers];
+    let parts = [
+        examples,
+        openapi::test,
+        || package::test(&[]),
+        on_s3,
+        || redis_suite::test(&[]),
+        || fuzz::test(&[]),
+        on_other_servers,
+    ];
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
 
@@ -108,7 +136,9 @@ fn on_other_servers() -> Outcome {
     for (server, version) in OTHER_SERVERS {
         let program = from_conda_forge(server, version)?.join(server);
         println!("xtask: the service on {server} {version}");
-        let mut nextest = build::cargo(&["nextest", "run", "--tests", "-E", ON_OTHER_SERVERS]);
+        let excluded = if server == "valkey-server" { "none()" } else { "test(::other_server_valkey_)" };
+        let mut nextest = build::cargo(&["nextest", "run", "--tests", "--ignore-default-filter"]);
+        nextest.args(["-E", &format!("({ON_OTHER_SERVERS}) - {excluded}")]);
         nextest.env("RUSTIDOCS_OTHER_SERVER", program);
         finish(nextest)?;
     }

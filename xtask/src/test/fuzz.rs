@@ -1,0 +1,45 @@
+//! Runs the fuzz targets with cargo-fuzz.
+
+use std::process::Command;
+
+use crate::child::{finish, output};
+use crate::repository::root;
+use crate::{Outcome, setup};
+
+const CARGO_FUZZ: &str = "0.13.2";
+
+/// Crates that have a `fuzz` directory.
+const CRATES: [&str; 3] = ["shared", "persistence", "cluster"];
+
+/// Options for libFuzzer. Without `-len_control=0`, it tries only very short inputs for minutes.
+const OPTIONS: [&str; 4] = ["-max_total_time=60", "-timeout=30", "-len_control=0", "-verbosity=0"];
+
+/// Runs the named targets, or all of them, for a minute each. A failure does not stop the remaining ones.
+pub(super) fn test(names: &[String]) -> Outcome {
+    let program = setup::cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
+    let cargo_fuzz = |directory: &str, arguments: &[&str]| {
+        let mut command = Command::new(&program);
+        // cargo-fuzz expects a nightly compiler. Without sanitizers, the pinned stable one works too.
+        command.args(arguments).env("RUSTC_BOOTSTRAP", "1").current_dir(root().join(directory));
+        command
+    };
+    let mut targets = Vec::new();
+    for directory in CRATES {
+        let list = output(cargo_fuzz(directory, &["list"]))?;
+        targets.extend(list.lines().map(|target| (directory, target.to_owned())));
+    }
+    if let Some(name) = names.iter().find(|name| targets.iter().all(|(_, target)| target != *name)) {
+        return Err(format!("no such fuzz target: {name}"));
+    }
+    let mut failed = Vec::new();
+    for (directory, target) in targets.iter().filter(|(_, target)| names.is_empty() || names.contains(target))
+    {
+        println!("xtask: fuzzing {target} in {directory}/fuzz");
+        let mut run = cargo_fuzz(directory, &["run", "--sanitizer", "none", target, "--"]);
+        run.args(OPTIONS);
+        if finish(run).is_err() {
+            failed.push(target.as_str());
+        }
+    }
+    if failed.is_empty() { Ok(()) } else { Err(format!("fuzz targets failed: {}", failed.join(", "))) }
+}

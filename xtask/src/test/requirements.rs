@@ -1,0 +1,52 @@
+//! Finds the tests that cannot run on this machine. Rust tests cannot skip themselves, so they are filtered
+//! out beforehand, and nextest counts them as skipped.
+
+use std::process::Command;
+
+use crate::Outcome;
+use crate::repository::root;
+
+/// Tests that use `rustidocs_runtime::testing::machines::isolated`.
+const NEED_NAMESPACES: &str =
+    "test(/^(clustering::partition|hosting|operations::machines|processes::split)::/)";
+
+const NEED_TWO_CPUS: &str = "test(ranges_are_recovered_at_the_same_time)";
+
+/// Tests that cannot run here.
+pub(super) struct Skip {
+    /// A nextest filterset.
+    pub(super) tests: &'static str,
+    pub(super) reason: String,
+}
+
+/// Returns the tests to skip. In CI, having to skip any is an error.
+pub(super) fn skips(cpus: usize) -> Result<Vec<Skip>, String> {
+    let mut skips = Vec::new();
+    if let Err(error) = probe_namespaces() {
+        let reason = format!("cannot create network namespaces ({error})");
+        skips.push(Skip { tests: NEED_NAMESPACES, reason });
+    }
+    if cpus < 2 {
+        skips.push(Skip { tests: NEED_TWO_CPUS, reason: "only one CPU is available".to_owned() });
+    }
+    match skips.first() {
+        Some(Skip { tests, reason }) if std::env::var("CI").is_ok_and(|ci| ci == "true" || ci == "1") => {
+            Err(format!("CI must not skip tests, but {tests} cannot run: {reason}"))
+        }
+        _ => Ok(skips),
+    }
+}
+
+fn probe_namespaces() -> Outcome {
+    let probe = "ip netns add probe; ip netns exec probe ip link add type bridge; ip link add type veth";
+    let output = Command::new("sh")
+        .arg(root().join("shared/runtime/src/testing/isolate.sh"))
+        .args(["sh", "-ec", probe])
+        .output()
+        .map_err(|error| error.to_string())?;
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).trim().to_owned())
+    }
+}

@@ -1,0 +1,56 @@
+//! Lists the slowest tests, from nextest's JUnit report.
+
+use std::fs;
+use std::process::Command;
+
+use crate::Outcome;
+use crate::child::finish;
+use crate::repository::root;
+
+/// Path of the report. nextest ignores `CARGO_TARGET_DIR` for it.
+const REPORT: &str = "target/nextest/default/junit.xml";
+
+/// Number of tests in the list.
+const LISTED: usize = 20;
+
+/// Runs nextest, then prints the slowest tests.
+pub(super) fn run_and_report(nextest: Command) -> Outcome {
+    // If the build fails, the previous report must not be printed.
+    let report = root().join(REPORT);
+    let _ = fs::remove_file(&report);
+    let outcome = finish(nextest);
+    if let Ok(xml) = fs::read_to_string(report) {
+        println!("xtask: slowest tests (all times are in {REPORT})");
+        for (seconds, name) in slowest_first(&xml).iter().take(LISTED) {
+            println!("{seconds:8.1} s  {name}");
+        }
+    }
+    outcome
+}
+
+/// Returns each test's duration in seconds, and its name.
+fn slowest_first(xml: &str) -> Vec<(f64, String)> {
+    let parse = |element: &str| {
+        let (tag, _) = element.split_once('>')?;
+        let attribute = |name: &str| tag.split_once(&format!(" {name}=\""))?.1.split('"').next();
+        Some((
+            attribute("time")?.parse().ok()?,
+            format!("{} {}", attribute("classname")?, attribute("name")?),
+        ))
+    };
+    let mut tests: Vec<(f64, String)> = xml.split("<testcase").skip(1).filter_map(parse).collect();
+    tests.sort_by(|a, b| b.0.total_cmp(&a.0));
+    tests
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn sorts_passed_and_failed_tests_by_duration() {
+        let xml = r#"<testsuites name="run" time="99">
+            <testcase name="a::quick" classname="shared" timestamp="2026" time="9.5"/>
+            <testcase classname="cluster::node" name="slow" time="10.25"><failure/></testcase>"#;
+        let expected = [(10.25, "cluster::node slow".to_owned()), (9.5, "shared a::quick".to_owned())];
+        assert_eq!(super::slowest_first(xml), expected);
+    }
+}
