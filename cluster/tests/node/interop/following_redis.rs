@@ -13,7 +13,7 @@ use crate::support::server::Server;
 
 /// Starts a redis-server that sends its snapshot at once.
 fn source(folder: &TempFolder, options: &[&str]) -> (Node, Raw) {
-    let redis = Node::redis(folder.path(), &[&["--repl-diskless-sync-delay", "0"], options].concat());
+    let redis = Node::redis(folder.path(), options);
     let client = Raw::connect(redis.port(), false);
     (redis, client)
 }

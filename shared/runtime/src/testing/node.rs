@@ -101,6 +101,8 @@ impl Node {
         ];
         if self.program == Program::Redis {
             args.extend(["--save", "", "--protected-mode", "no", "--daemonize", "no"].map(str::to_owned));
+            // By default, a full sync waits five seconds for more replicas.
+            args.extend(["--repl-diskless-sync-delay", "0"].map(str::to_owned));
         }
         args.extend(self.options.iter().cloned());
         self.process = Some(Process::spawn_without_sigxfsz(&program, &args, &self.log_path()));
