@@ -97,18 +97,21 @@ fn a_primary_whose_disk_is_full_hands_over_to_its_replica_and_loses_nothing_that
     let mut cluster = cluster();
     let tag = tag(&cluster);
     let mut client = raw(cluster.node(0));
+    // Once it has been replaced, the primary closes the connection instead of replying.
+    let mut replies = |request: &str, expected: &str| {
+        client.send_bytes(format!("{request}\r\n").as_bytes())
+            && client.try_read().is_some_and(|reply| format!("{reply:?}") == expected)
+    };
     cluster.node(0).process().unwrap().limit_files(Some(FULL_BYTES));
     let value = "x".repeat(1_000);
     let mut saved = 0;
-    loop {
-        if client.say(&format!("SET {{{tag}}}:{saved} {value}")) != "+OK"
-            || client.say("WAITAOF 1 1 2000") != "*[:1, :1]"
-        {
-            break;
-        }
+    while replies(&format!("SET {{{tag}}}:{saved} {value}"), "+OK")
+        && replies("WAITAOF 1 1 2000", "*[:1, :1]")
+    {
         saved += 1;
         assert!(saved < 1_000, "the disk is never full");
     }
+    assert!(saved > 0, "nothing was saved before the disk was full");
     println!("{saved} writes were saved before the disk was full");
     wait::until("the replica takes over", || replication(cluster.node(3), "role:") == "master");
     let mut client = raw(cluster.node(3));
