@@ -17,15 +17,9 @@ fn start(policy: &str) -> Server {
 /// writes.
 fn fill(client: &mut Raw, name: &str, count: usize, more: &[&str]) -> usize {
     let value = "x".repeat(200);
-    let mut refused = 0;
-    for first in (0..count).step_by(100) {
-        let numbers = first..count.min(first + 100);
-        for number in numbers.clone() {
-            client.send(&[&["SET", &format!("{name}{number}"), &value], more].concat());
-        }
-        refused += numbers.filter(|_| client.read().kind == '-').count();
-    }
-    refused
+    let keys: Vec<String> = (0..count).map(|number| format!("{name}{number}")).collect();
+    let requests: Vec<_> = keys.iter().map(|key| [&["SET", key, &value], more].concat()).collect();
+    requests.chunks(100).flat_map(|batch| client.call_all(batch)).filter(|reply| reply.kind == '-').count()
 }
 
 /// Number of these keys that exist. The check does not count as use.

@@ -80,10 +80,9 @@ fn pipeline(rng: &mut Rng, clients: &mut [Raw], tags: &[String], model: &mut Mod
     let client = rng.below(clients.len() as u64) as usize;
     let client = &mut clients[client];
     let commands: Vec<Vec<String>> = (0..1 + rng.below(60)).map(|_| command(rng, tags)).collect();
-    commands.iter().for_each(|words| client.send(words));
-    for (place, words) in commands.iter().enumerate() {
+    for (place, (words, reply)) in commands.iter().zip(client.call_all(&commands)).enumerate() {
         let expected = model.answer(words);
-        assert_eq!(format!("{:?}", client.read()), expected, "{words:?}, the {place}. of its pipeline");
+        assert_eq!(format!("{reply:?}"), expected, "{words:?}, the {place}. of its pipeline");
     }
 }
 

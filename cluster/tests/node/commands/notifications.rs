@@ -38,8 +38,7 @@ impl Told {
 
     /// Runs a command. Returns the kind of its reply, and its notifications.
     fn call(&mut self, words: &[Vec<u8>]) -> (char, Vec<String>) {
-        let kind = self.client.call(words).kind;
-        self.client.call(&["PUBLISH", END, ""]);
+        let kind = self.client.call_all(&[words, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
         let mut told = vec![];
         loop {
             let message = self.listener.read();

@@ -67,34 +67,31 @@ impl Side {
     /// Creates or removes these keys, and runs a command. Returns the result of a transaction that watches
     /// them, and the keys that count as used.
     fn effects(&mut self, keys: &[(String, bool)], command: &[Vec<u8>]) -> String {
+        let idle = IDLE_S.to_string();
+        let names = || keys.iter().map(|(key, _)| key.as_bytes());
+        let mut setup: Vec<Vec<&[u8]>> = Vec::new();
         for (key, there) in keys {
-            let dump = &self.dumps[key];
-            let idle = IDLE_S.to_string();
-            let made = match dump.as_slice() {
-                b"null" => self.client.call(&["DEL", key]),
-                _ if !there => self.client.call(&["DEL", key]),
-                dump => {
-                    let words =
-                        [b"RESTORE", key.as_bytes(), b"0", dump, b"REPLACE", b"IDLETIME", idle.as_bytes()];
-                    self.client.call::<&[u8]>(&words)
-                }
-            };
-            assert_ne!(made.kind, '-', "{key}: {made:?}");
+            let dump = self.dumps[key].as_slice();
+            setup.push(if *there && dump != b"null" {
+                vec![b"RESTORE", key.as_bytes(), b"0", dump, b"REPLACE", b"IDLETIME", idle.as_bytes()]
+            } else {
+                vec![b"DEL", key.as_bytes()]
+            });
         }
-        let watch: Vec<&str> =
-            ["WATCH"].into_iter().chain(keys.iter().map(|(key, _)| key.as_str())).collect();
-        self.watcher.call(&watch);
+        setup.push([&b"WATCH"[..]].into_iter().chain(names()).collect());
+        let replies = self.watcher.call_all(&setup);
+        assert!(replies.iter().all(|reply| reply.kind != '-'), "{keys:?}: {replies:?}");
         self.client.call(command);
-        self.watcher.send_line("MULTI");
-        self.watcher.send_line("EXEC");
-        let [_, ran] = [(); 2].map(|()| self.watcher.read());
+        let mut checks: Vec<Vec<&[u8]>> = vec![vec![b"MULTI"], vec![b"EXEC"]];
+        checks.extend(names().map(|key| vec![&b"OBJECT"[..], b"IDLETIME", key]));
+        let mut replies = self.watcher.call_all(&checks).into_iter();
+        let ran = replies.nth(1).unwrap();
         let used = |frame: Frame| match String::from_utf8_lossy(&frame.text).parse::<i64>() {
             Ok(idle) if idle >= IDLE_S => "not used",
             Ok(_) => "used",
             Err(_) => "not there",
         };
-        let used: Vec<_> =
-            keys.iter().map(|(key, _)| (key, used(self.client.call(&["OBJECT", "IDLETIME", key])))).collect();
+        let used: Vec<_> = keys.iter().zip(replies).map(|((key, _), idle)| (key, used(idle))).collect();
         format!("the transaction {} {used:?}", if ran.text == b"null" { "is called off" } else { "runs" })
     }
 }

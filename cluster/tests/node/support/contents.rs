@@ -16,12 +16,16 @@ pub(crate) fn contents(client: &mut Raw) -> BTreeMap<Vec<u8>, Vec<Frame>> {
     let mut replies = client.call_all(&requests).into_iter();
     let contents = keys.iter().map(|(key, kind)| {
         let replies = replies.by_ref().take(questions(key, kind).len());
-        (key.clone(), replies.map(|reply| normal(kind, reply)).collect::<Vec<_>>())
+        let type_reply = Frame { kind: '+', text: kind.clone().into_bytes(), items: vec![] };
+        (
+            key.clone(),
+            [type_reply].into_iter().chain(replies.map(|reply| normal(kind, reply))).collect::<Vec<_>>(),
+        )
     });
-    contents.filter(|(_, replies)| replies[0].text != b"none").collect()
+    contents.filter(|(_, replies)| replies[1].text != b"-2").collect()
 }
 
-/// The requests whose replies tell everything about a key.
+/// The requests whose replies give a key's deadline and value.
 fn questions<'k>(key: &'k [u8], kind: &str) -> Vec<Vec<&'k [u8]>> {
     let questions: &[&str] = match kind {
         "string" => &["GET K"],
@@ -33,7 +37,7 @@ fn questions<'k>(key: &'k [u8], kind: &str) -> Vec<Vec<&'k [u8]>> {
         other => panic!("a key of type {other}"),
     };
     let word = |word: &'static str| if word == "K" { key } else { word.as_bytes() };
-    let all = ["TYPE K", "PEXPIRETIME K"].iter().chain(questions);
+    let all = ["PEXPIRETIME K"].iter().chain(questions);
     all.map(|question| question.split(' ').map(word).collect()).collect()
 }
 

@@ -239,6 +239,7 @@ async fn a_hundred_thousand_mutated_updates_on_the_channel_leave_document_snapsh
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
     let mut wire = owner(&stage.cluster, "notes");
     let mallory = new_doc();
+    let channel = "notes".parse::<DocumentId>().unwrap().channel();
     let mut sound: Vec<Vec<u8>> = Vec::new();
     for _ in 0..100 {
         // Mallory's edits are between Ana's, so the mutated updates refer to Ana's edits too. They never use
@@ -255,9 +256,12 @@ async fn a_hundred_thousand_mutated_updates_on_the_channel_leave_document_snapsh
             }
             hostile.push(Message::Update(&update).encode());
         }
+        let mut pipeline = Vec::new();
         for message in &hostile {
-            spublish(&mut wire, "notes", message);
+            shared::resp::write::request(&mut pipeline, &[b"SPUBLISH", channel.as_bytes(), message]);
         }
+        wire.send_raw(&pipeline);
+        assert!(hostile.iter().all(|_| wire.read().as_int().is_some()), "seed {seed}");
         // Ana's edits are neither refused nor delayed. A mutated update may write between her letters, which
         // is a normal edit.
         ana.seen().await;
