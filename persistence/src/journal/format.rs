@@ -170,6 +170,7 @@ fn record(journal: &[u8], at: usize) -> Option<(u64, &[u8])> {
 mod tests {
     use proptest::prelude::*;
     use proptest::sample::Index;
+    use rustidocs_runtime::rng::Rng;
 
     use super::*;
 
@@ -215,7 +216,15 @@ mod tests {
     }
 
     fn passes() -> impl Strategy<Value = Vec<Vec<Vec<u8>>>> {
-        let text = prop::collection::vec(any::<u8>(), 1..9_000);
+        // A strategy for each byte would take far longer than the code under test.
+        let text = (1..9_000_usize, any::<u64>()).prop_map(|(length, seed)| {
+            let (mut rng, mut bytes) = (Rng::from_seed(seed), Vec::new());
+            while bytes.len() < length {
+                bytes.extend_from_slice(&rng.next_u64().to_le_bytes());
+            }
+            bytes.truncate(length);
+            bytes
+        });
         prop::collection::vec(prop::collection::vec(text, 0..6), 1..4)
     }
 
