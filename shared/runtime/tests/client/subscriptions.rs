@@ -2,7 +2,7 @@
 //! missing.
 
 use rustidocs_runtime::client::{Client, ClientError, Command, Event, Subscription};
-use rustidocs_runtime::testing::{Cluster, Node, TempFolder, binary};
+use rustidocs_runtime::testing::{Cluster, Node, TempFolder};
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::resp::Value;
 
@@ -98,21 +98,17 @@ fn a_subscription_moves_with_its_slot() {
         assert_eq!(next_payload(&mut subscription).await, "before");
         let owner = cluster.owner_of("doc:{notes}");
         let id = |n: usize| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
-        // All slots of the owner move, so the document's slot is among them.
-        let output = tokio::process::Command::new(binary::installed("redis-cli"))
-            .args([
-                "--cluster",
-                "reshard",
-                &cluster.node(0).address(),
-                "--cluster-slots",
-                "5461",
-                "--cluster-yes",
-            ])
-            .args(["--cluster-from", &id(owner), "--cluster-to", &id((owner + 1) % 3)])
-            .output()
-            .await
-            .unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+        // The steps of `redis-cli --cluster reshard`, for this slot only.
+        let (target, slot) = ((owner + 1) % 3, shared::slot::Slot::of_key(b"doc:{notes}").to_string());
+        for (node, state, peer) in [
+            (target, "IMPORTING", owner),
+            (owner, "MIGRATING", target),
+            (target, "NODE", target),
+            (owner, "NODE", target),
+            ((owner + 2) % 3, "NODE", target),
+        ] {
+            assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, &id(peer)]).is_ok());
+        }
         assert_eq!(next(&mut subscription).await, Event::Lost);
         assert_eq!(next(&mut subscription).await, Event::Resumed);
         spublish(&client, "doc:{notes}", "after").await;
