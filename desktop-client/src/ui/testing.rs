@@ -1,14 +1,27 @@
-//! A display of its own for a test of widgets.
+//! Displays for widget tests.
+//!
+//! Tests borrow X servers from a pool. A test has its server to itself while it runs, and its windows, focus
+//! and clipboard disappear with its process. Each test is a separate process, so the pool is a directory of
+//! lock files. A server exits when it has been idle for [`IDLE_SECONDS`].
 
-use std::process::Command;
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_runtime::testing::process::Process;
 use rustidocs_runtime::testing::{TempFolder, binary, wait};
 
 /// Environment variable that is set in the process with the display.
 const INSIDE: &str = "RUSTIDOCS_TEST_HAS_DISPLAY";
+
+/// Time for which an X server waits for the next test.
+const IDLE_SECONDS: &str = "2";
+
+/// The X11 connection setup request: little-endian, version 11.0, no authorization.
+const X11_SETUP: [u8; 12] = [b'l', 0, 11, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// Runs the body of the calling test on an empty display. A process cannot change its own environment safely.
 /// So the test starts itself again with the display in the environment.
@@ -20,21 +33,20 @@ pub(crate) fn on_display(body: impl FnOnce()) {
     }
     let test = std::thread::current().name().expect("tests have names").to_owned();
     let folder = TempFolder::new("display");
-    let arguments = ["-displayfd", "1", "-screen", "0", "1000x700x24", "-nolisten", "tcp", "-noreset"];
-    let screen = Process::spawn(&binary::installed("Xvfb"), &arguments, &folder.path().join("screen.log"));
-    let number = wait::until_some("the screen has a number", || {
-        screen.log().lines().find_map(|line| line.trim().parse::<u32>().ok())
-    });
-    let output = Command::new(std::env::current_exe().expect("the path of the test"))
+    let program = std::env::current_exe().expect("the path of the test");
+    let display = Display::borrow_from(&program.with_file_name("displays"));
+    let output = Command::new(program)
         .args([&test[..], "--exact", "--nocapture"])
         .env(INSIDE, "1")
-        .env("DISPLAY", format!(":{number}"))
+        .env("DISPLAY", format!(":{}", display.number))
         .env("GDK_BACKEND", "x11")
         .env("GSK_RENDERER", "cairo")
         .env("GSETTINGS_BACKEND", "memory")
         .env("GTK_A11Y", "none")
         .env("HOME", folder.path())
-        .env_remove("DBUS_SESSION_BUS_ADDRESS")
+        // Without an address, GTK launches a session bus, which would keep the X server alive.
+        .env("DBUS_SESSION_BUS_ADDRESS", "disabled:")
+        .env("GDK_DEBUG", "gl-disable")
         .output()
         .expect("the test starts itself");
     let words = String::from_utf8_lossy(&output.stdout);
@@ -53,4 +65,58 @@ pub(crate) fn wait_for(what: &str, mut done: impl FnMut() -> bool) {
 /// Lets GTK do all work that is ready now.
 pub(crate) fn settle() {
     while glib::MainContext::default().iteration(false) {}
+}
+
+/// Exclusive use of an X server.
+struct Display {
+    number: u32,
+    /// Keeps the server from exiting.
+    _connection: UnixStream,
+    /// Keeps other tests away.
+    _lock: File,
+}
+
+impl Display {
+    /// Takes the first free slot of the pool, and starts its server if necessary.
+    fn borrow_from(pool: &Path) -> Display {
+        fs::create_dir_all(pool).expect("a directory for the pool");
+        let free = (0..u16::MAX).find_map(|slot| {
+            let lock = File::create(pool.join(format!("{slot}.lock"))).expect("a lock file");
+            lock.try_lock().is_ok().then(|| (lock, pool.join(format!("{slot}.log"))))
+        });
+        let (lock, log) = free.expect("a free slot");
+        let (number, connection) = connect(&log).unwrap_or_else(|| {
+            start_server(&log);
+            wait::until_some(&format!("Xvfb starts, see {}", log.display()), || connect(&log))
+        });
+        Display { number, _connection: connection, _lock: lock }
+    }
+}
+
+/// Starts a server that writes its display number to `log`, and keeps that file locked until it exits.
+#[expect(clippy::zombie_processes, reason = "the server outlives this process")]
+fn start_server(log: &Path) {
+    // A server that is still exiting keeps the old file.
+    let _ = fs::remove_file(log);
+    let log = File::create_new(log).expect("a log file");
+    log.lock().expect("a lock");
+    Command::new(binary::installed("Xvfb"))
+        .args(["-displayfd", "1", "-screen", "0", "1000x700x24", "-nolisten", "tcp", "-extension", "GLX"])
+        .args(["-terminate", IDLE_SECONDS])
+        .stdin(Stdio::null())
+        .stdout(log.try_clone().expect("a log file"))
+        .stderr(log)
+        .spawn()
+        .expect("Xvfb starts");
+}
+
+/// Connects to the server that writes `log`, if it is running. Returns its display number too.
+fn connect(log: &Path) -> Option<(u32, UnixStream)> {
+    let number = fs::read_to_string(log).ok()?.lines().find_map(|line| line.parse().ok())?;
+    let mut connection = UnixStream::connect(format!("/tmp/.X11-unix/X{number}")).ok()?;
+    connection.set_read_timeout(Some(wait::TIMEOUT)).ok()?;
+    connection.write_all(&X11_SETUP).ok()?;
+    connection.read_exact(&mut [0]).ok()?;
+    // If our server has exited, its number may belong to another one now.
+    File::open(log).ok()?.try_lock().is_err().then_some((number, connection))
 }
