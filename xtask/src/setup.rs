@@ -39,7 +39,6 @@ const TEST_PACKAGES: &[&str] = &[
     "chromium-headless-shell",
     "curl",
     "dbus-x11",
-    "gir1.2-atspi-2.0",
     "gnumeric",
     "imagemagick",
     "iproute2",

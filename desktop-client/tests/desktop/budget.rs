@@ -2,6 +2,7 @@
 
 use desktop_client::sheet::grid::model::{COLUMN_WIDTH, HEADER_HEIGHT, ROW_HEIGHT};
 
+use crate::backend::Backend;
 use crate::desktop::{Desktop, Window};
 
 /// Width of the row headers for row numbers of three digits, pixels.
@@ -15,8 +16,10 @@ fn middle(col: u32, row: u32) -> (f64, f64) {
 
 #[test]
 fn two_people_keep_one_budget_right_to_the_cent() {
-    let desktop = Desktop::new("budget");
-    let (ana, ben) = (desktop.sheet("Ana", "budget"), desktop.sheet("Ben", "budget"));
+    let desktop = Desktop::new(Backend::with_nodes(3));
+    let ana = desktop.sheet("Ana", "budget");
+    // Ben connects to the cluster directly.
+    let ben = desktop.open(&["--server", &desktop.backend.cluster.url(), "--kind", "sheet", "budget"], "Ben");
     for window in [&ana, &ben] {
         window.wait_says("All changes saved");
     }
@@ -72,7 +75,8 @@ fn two_people_keep_one_budget_right_to_the_cent() {
                 && sight.entry("Cell content").as_deref() == Some(typed)
         });
     };
-    ana.clicks("Sheet2");
+    ana.wait_for("Ben's sheet", |sight| sight.has_tab("Sheet2"));
+    ana.presses(&["ctrl+Next"]);
     for window in [&ana, &ben] {
         shows(window, "B2", "$1,602.16", "=SUM(Sheet1!C1:C5)");
         shows(window, "B3", "$897.84", "=B1-B2");
@@ -91,9 +95,24 @@ fn two_people_keep_one_budget_right_to_the_cent() {
     for window in [&ana, &ben] {
         shows(window, "B3", "$850.39", "=B1-B2");
     }
-    let snapshot = rustidocs_runtime::testing::wait::until_some("what everybody can GET", || {
-        let answer = desktop.service.get("/documents/budget?format=csv")?;
-        answer.contains("850.39").then_some(answer)
-    });
-    assert!(snapshot.contains("1649.61"), "{snapshot}");
+    let csv = desktop.backend.wait_csv("budget", "850.39");
+    assert!(csv.contains("1649.61"), "{csv}");
+
+    // Ana starts a shopping list, and searches it.
+    ana.presses(&["shift+F11"]);
+    ana.wait_for("her new sheet", |sight| sight.shows_tab("Sheet3"));
+    for item in ["pine nuts", "Walnuts"] {
+        ana.types(item);
+        ana.presses(&["Return"]);
+    }
+    ana.presses(&["ctrl+h"]);
+    ana.types("nuts");
+    ana.wait_says("1 of 2");
+    ana.wait_sheet("A1: pine nuts");
+    ana.presses(&["Return"]);
+    ana.wait_sheet("A2: Walnuts");
+    ana.presses(&["shift+Return"]);
+    ana.wait_sheet("A1: pine nuts");
+    ana.presses(&["Escape", "Right"]);
+    ana.wait_sheet("B1: empty");
 }

@@ -3,22 +3,26 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use rustidocs_runtime::testing::process::Process;
-use rustidocs_runtime::testing::{Cluster, Service, TempFolder, binary, wait};
+use rustidocs_runtime::testing::{binary, wait};
 
-use crate::sight::Sight;
+use crate::backend::Backend;
+use crate::sight::{ScreenReader, Sight};
 
-/// Name of the file with the secret of the service.
-const SECRET: &str = "secret";
+/// The first and the longest pause between two looks at a window. Each look takes CPU time from the app.
+const LOOK_PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(200));
+
+/// Without a GPU, every frame of an animation or a blinking caret is drawn by the CPU.
+const GTK_SETTINGS: &str = "[Settings]\ngtk-enable-animations=false\ngtk-cursor-blink=false\n";
 
 /// Servers, display and bus of one test. Fields are dropped from the top, so each program ends before those
 /// that it needs.
 pub(crate) struct Desktop {
     screen: Screen,
-    pub(crate) service: Service,
-    pub(crate) cluster: Cluster,
-    folder: TempFolder,
+    pub(crate) backend: Backend,
 }
 
 /// A display with its session bus.
@@ -46,63 +50,28 @@ pub(crate) struct Typist {
 pub(crate) struct Window {
     process: Process,
     display: String,
-    bus: String,
+    reader: Mutex<ScreenReader>,
 }
 
 impl Desktop {
-    /// A cluster of three nodes, our document service, and an empty screen.
-    pub(crate) fn new(name: &str) -> Desktop {
-        Desktop::with(TempFolder::new(name), &[])
+    /// Starts an empty screen for windows that use these servers.
+    pub(crate) fn new(backend: Backend) -> Desktop {
+        Desktop { screen: Screen::new(backend.folder()), backend }
     }
 
-    /// Like [`Desktop::new`], with a service that lets people in only with a [link](Desktop::link).
-    pub(crate) fn with_links(name: &str) -> Desktop {
-        let folder = TempFolder::new(name);
-        std::fs::write(folder.path().join(SECRET), "a secret for the tests of the window").expect("a file");
-        let secret = folder.path().join(SECRET).display().to_string();
-        Desktop::with(folder, &["--secret-file", &secret])
-    }
-
-    fn with(folder: TempFolder, options: &[&str]) -> Desktop {
-        let cluster = Cluster::ours(3, 0);
-        let service = Service::start_on(&cluster.url(), folder.path(), options);
-        Desktop { screen: Screen::new(folder.path()), service, cluster, folder }
-    }
-
-    /// Opens a window on a text, through the service.
+    /// Opens a window on a text, through the service. All windows of a user share a state directory.
     pub(crate) fn window(&self, person: &str, document: &str) -> Window {
-        self.window_on(&format!("ws://{}", self.service.address()), person, document)
+        self.open(&["--server", &self.backend.url(), document], person)
     }
 
     /// Opens a window on a sheet, through the service.
     pub(crate) fn sheet(&self, person: &str, document: &str) -> Window {
-        self.sheet_on(&format!("ws://{}", self.service.address()), person, document)
-    }
-
-    /// Opens a window on a sheet of this server.
-    pub(crate) fn sheet_on(&self, server: &str, person: &str, document: &str) -> Window {
-        self.open(&["--server", server, "--kind", "sheet", document], person)
+        self.open(&["--server", &self.backend.url(), "--kind", "sheet", document], person)
     }
 
     /// Opens a window without a document, through the service.
     pub(crate) fn window_without_document(&self, person: &str) -> Window {
-        self.open(&["--server", &format!("ws://{}", self.service.address())], person)
-    }
-
-    /// Opens a window on a text of this server. All windows of a person share a folder for state.
-    pub(crate) fn window_on(&self, server: &str, person: &str, document: &str) -> Window {
-        self.open(&["--server", server, document], person)
-    }
-
-    /// A link that `rustidocs-server token` prints for these arguments.
-    pub(crate) fn link(&self, arguments: &str) -> String {
-        let mut server = Command::new(binary::ours(binary::SERVER));
-        server
-            .arg("token")
-            .args(arguments.split(' '))
-            .args(["--url", &format!("http://{}", self.service.address())]);
-        let printed = server.env("RUSTIDOCS_SECRET_FILE", self.folder.path().join(SECRET)).output();
-        String::from_utf8_lossy(&printed.expect("a token").stdout).trim().to_owned()
+        self.open(&["--server", &self.backend.url()], person)
     }
 
     /// Lets the next windows speak this language.
@@ -112,7 +81,7 @@ impl Desktop {
 
     /// A folder for files of the test.
     pub(crate) fn folder(&self) -> &Path {
-        self.folder.path()
+        self.backend.folder()
     }
 
     /// Opens a window with these arguments.
@@ -153,7 +122,7 @@ impl Desktop {
                 }
             }
         }
-        let log = self.folder.path().join("typing.log");
+        let log = self.backend.folder().join("typing.log");
         let process = Process::spawn_with(&binary::installed("xdotool"), &chain, &log, |command| {
             command.env("DISPLAY", &self.screen.display)
         });
@@ -164,6 +133,9 @@ impl Desktop {
 impl Screen {
     /// An empty screen. Logs and the files of windows lie in `folder`.
     pub(crate) fn new(folder: &Path) -> Screen {
+        let settings = folder.join("config/gtk-4.0");
+        std::fs::create_dir_all(&settings).expect("a directory");
+        std::fs::write(settings.join("settings.ini"), GTK_SETTINGS).expect("a file");
         let (screen, display) = screen(folder);
         let (bus_process, bus) = bus(folder, &display);
         Screen {
@@ -203,7 +175,10 @@ impl Screen {
                 .env("XDG_STATE_HOME", state)
                 .env("RUSTIDOCS_LOG", "info")
         });
-        let window = Window { process, display: self.display.clone(), bus: self.bus.clone() };
+        let reader = Mutex::new(ScreenReader::start(process.id(), &self.bus));
+        let window = Window { process, display: self.display.clone(), reader };
+        // Waiting on the bus is cheaper than searching the display over and over.
+        window.look();
         wait::until(&format!("{person}'s window is open"), || window.x11_id().is_some());
         window
     }
@@ -229,26 +204,38 @@ impl Drop for Typist {
 impl Window {
     /// The view of assistive technologies on this window now.
     pub(crate) fn look(&self) -> Sight {
-        Sight::of(self.process.id(), &self.display, &self.bus, &[])
+        self.wait_for("the window", |_| true)
     }
 
     /// Waits for the widget with this name. Returns its area in the window, pixels: left, top, width, height.
     #[track_caller]
     fn area(&self, name: &str) -> [i32; 4] {
-        wait::until_some(name, || Sight::of(self.process.id(), &self.display, &self.bus, &[name]).area(name))
+        // A new widget is listed before it has been laid out.
+        let mut last = None;
+        let sight = self.watch(name, &[name], |sight| {
+            let area = sight.area(name).filter(|[.., width, height]| *width > 0 && *height > 0);
+            std::mem::replace(&mut last, area) == area && area.is_some()
+        });
+        sight.area(name).expect("an area")
     }
 
     /// Waits until the window looks as wanted. Panics with the last view if that takes too long.
     #[track_caller]
     pub(crate) fn wait_for(&self, what: &str, wanted: impl Fn(&Sight) -> bool) -> Sight {
-        let mut last = None;
-        let deadline = std::time::Instant::now() + wait::TIMEOUT;
-        while std::time::Instant::now() < deadline {
-            let sight = self.look();
-            if wanted(&sight) {
-                return sight;
+        self.watch(what, &[], wanted)
+    }
+
+    #[track_caller]
+    fn watch(&self, what: &str, measured: &[&str], mut wanted: impl FnMut(&Sight) -> bool) -> Sight {
+        let (mut last, mut pause) = (None, LOOK_PAUSE.0);
+        let deadline = Instant::now() + wait::TIMEOUT;
+        while Instant::now() < deadline {
+            match self.reader.lock().look(measured) {
+                Some(sight) if wanted(&sight) => return sight,
+                sight => last = sight.or(last),
             }
-            last = Some(sight);
+            std::thread::sleep(pause);
+            pause = LOOK_PAUSE.1.min(pause * 2);
         }
         panic!("not seen: {what}\nseen instead: {last:#?}");
     }
@@ -257,6 +244,12 @@ impl Window {
     #[track_caller]
     pub(crate) fn wait_text(&self, text: &str) {
         self.wait_for(&format!("the text {text:?}"), |sight| sight.text().as_deref() == Some(text));
+    }
+
+    /// Waits until the grid has this [description](Sight::sheet).
+    #[track_caller]
+    pub(crate) fn wait_sheet(&self, description: &str) {
+        self.wait_for(description, |sight| sight.sheet().as_deref() == Some(description));
     }
 
     /// Waits until a label has this text.
@@ -274,7 +267,7 @@ impl Window {
 
     /// Asks the window's process for windows that it does not have.
     pub(crate) fn is_asked_for_gone_windows(&self) {
-        Sight::ask_for_gone_windows(self.process.id(), &self.bus);
+        self.reader.lock().ask_for_closed_windows();
     }
 
     /// Types letters into the text.
@@ -396,6 +389,7 @@ fn screen(folder: &Path) -> (Process, String) {
     // Even a search for windows is a client. With -r no key repeats: on a busy machine the screen hears late
     // that a key was let go.
     let arguments = ["-displayfd", "1", "-screen", "0", "1400x900x24", "-nolisten", "tcp", "-noreset", "-r"];
+    let arguments = [&arguments[..], &["-extension", "GLX"]].concat();
     let process = Process::spawn(&binary::installed("Xvfb"), &arguments, &log);
     let number = wait::until_some("the screen has a number", || {
         process.log().lines().find_map(|line| line.trim().parse::<u32>().ok())
@@ -435,6 +429,7 @@ fn prepared<'a>(command: &'a mut Command, folder: &Path, display: &str, bus: &st
         .env("XDG_CONFIG_HOME", folder.join("config"))
         .env("XDG_CACHE_HOME", folder.join("cache"))
         .env("GDK_BACKEND", "x11")
+        .env("GDK_DEBUG", "gl-disable")
         .env("GSK_RENDERER", "cairo")
         .env("GSETTINGS_BACKEND", "memory")
         .env_remove("WAYLAND_DISPLAY")

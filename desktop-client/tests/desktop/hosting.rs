@@ -10,12 +10,11 @@ use rustidocs_runtime::testing::machines::isolated;
 use rustidocs_runtime::testing::{Process, Script, TempFolder, office, wait};
 use serde_json::json;
 
+use crate::OFFLINE;
 use crate::desktop::{Screen, Window};
 
 /// The name of the service in the guide.
 const NAME: &str = "docs.example";
-
-const OFFLINE: &str = "You are offline. Your edits are kept and will merge when the connection is back.";
 
 #[test]
 fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() {

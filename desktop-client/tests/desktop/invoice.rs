@@ -6,6 +6,7 @@ use std::thread;
 use rustidocs_runtime::testing::{Script, office};
 use serde_json::json;
 
+use crate::backend::Backend;
 use crate::desktop::{Desktop, Window};
 
 /// Types rows of cells from the first cell on.
@@ -26,13 +27,13 @@ fn selects(window: &Window, cell: &str, right: usize, down: usize) {
 
 #[test]
 fn two_windows_and_a_page_write_an_invoice_that_is_right_to_the_cent_in_libreoffice() {
-    let desktop = Desktop::new("invoice");
+    let desktop = Desktop::new(Backend::new());
     let (ana, ben) = (desktop.sheet("Ana", "invoice"), desktop.sheet("Ben", "invoice"));
     for window in [&ana, &ben] {
         window.wait_says("All changes saved");
     }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
-    let mut cleo = Script::run(&folder, &["invoice.mjs", &desktop.service.address()], "");
+    let mut cleo = Script::run(&folder, &["invoice.mjs", &desktop.backend.service.address()], "");
     cleo.ask("open", json!({ "document": "invoice" }));
 
     // Ana types what was sold. At the same time, Cleo adds it up.

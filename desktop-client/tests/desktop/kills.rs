@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::{cases, wait};
 
+use crate::backend::Backend;
 use crate::desktop::{Desktop, Window};
 use crate::sight::Sight;
 
@@ -43,7 +44,7 @@ fn nothing_saved_is_gone_and_what_was_not_comes_back_with_its_window_when_everyt
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
-    let mut desktop = Desktop::new("kills");
+    let mut desktop = Desktop::new(Backend::with_nodes(NODES));
     let mut seen = PEOPLE.map(|_| Seen::default());
     let (mut filled, mut by_journal) = (BTreeSet::new(), 0);
     for round in 0..cases(ROUNDS, ROUNDS_MAX) {
@@ -122,13 +123,13 @@ fn fill_some_cells(clerk: &Window, round: usize, filled: &mut BTreeSet<String>) 
 
 fn read(desktop: &Desktop, document: &str) -> String {
     wait::until_some("the document is read", || {
-        let answer = desktop.service.get(&format!("/documents/{document}"))?;
+        let answer = desktop.backend.service.get(&format!("/documents/{document}"))?;
         answer.starts_with("HTTP/1.1 200").then_some(answer)
     })
 }
 
-/// Waits until each window shows new words. Then looks once more at each, so that they have time to hand the
-/// words on.
+/// Waits until each window shows new words, and then for a further word. By then the window has passed the
+/// earlier ones to its journal.
 fn see_typing(windows: &[Window], round: usize, seen: &mut [Seen]) {
     for ((window, seen), person) in windows.iter().zip(seen).zip(PEOPLE) {
         let typed = |sight: &Sight| {
@@ -138,9 +139,7 @@ fn see_typing(windows: &[Window], round: usize, seen: &mut [Seen]) {
         };
         let words = typed(&window.wait_for("more words", |sight| !typed(sight).is_subset(&seen.kept)));
         seen.kept.extend(words);
-    }
-    for window in windows {
-        window.look();
+        window.wait_for("a further word", |sight| !typed(sight).is_subset(&seen.kept));
     }
 }
 
@@ -179,9 +178,9 @@ enum Victim {
 
 fn kill_server(desktop: &mut Desktop, server: usize) {
     if server < NODES {
-        desktop.cluster.node_mut(server).kill();
+        desktop.backend.cluster.node_mut(server).kill();
     } else {
-        desktop.service.kill();
+        desktop.backend.service.kill();
     }
 }
 
@@ -189,10 +188,10 @@ fn start_servers(desktop: &mut Desktop, rng: &mut Rng) {
     let mut nodes: Vec<usize> = (0..NODES).collect();
     shuffle(&mut nodes, rng);
     for node in nodes {
-        desktop.cluster.node_mut(node).start();
+        desktop.backend.cluster.node_mut(node).start();
     }
-    desktop.cluster.wait_ok();
-    desktop.service.start();
+    desktop.backend.cluster.wait_ok();
+    desktop.backend.service.start();
 }
 
 fn shuffle<T>(items: &mut [T], rng: &mut Rng) {

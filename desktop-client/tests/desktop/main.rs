@@ -1,42 +1,36 @@
-//! Whole windows on a display of their own. The tests press keys, and read the windows as assistive
-//! technologies do.
+//! Tests of the desktop app against real servers.
+//!
+//! A story starts whole apps on its own display, presses keys, and reads the windows as a screen reader does.
+//! That is slow, so stories only check that the parts are wired together. Test a rule in `rustidocs_editor`,
+//! a widget beside its code, and syncing in [`session`], which needs no display.
 //!
 //! # Layout
 //!
-//! - [`desktop`]: a display, a session bus, windows, keys.
-//! - [`sight`]: the view of assistive technologies on a window.
-//! - [`together`]: people who write one text. [`sheets`]: people who fill one sheet.
-//! - [`budget`]: two people who keep the budget of one household. [`invoice`]: two windows and a browser.
-//! - [`composing`]: letters that need several keys. [`type_ahead`]: keys that come before the document.
-//! - [`outages`]: services and windows that stop or die. [`kills`]: everything is killed at once.
-//! - [`documents`]: the list of documents. [`sharing`]: links, and people who may only read.
-//! - [`browsers`]: people in browsers, who write with somebody at a window.
-//! - [`hosting`]: people on other machines, at a service that is hosted as the guide says.
-//! - [`other_editors`]: documents that other editors keep in a form of their own.
-//! - [`start`]: windows that cannot be opened. [`resume`]: what the next window remembers.
-//! - [`comments`]: comments and suggestions.
-//! - [`snapshots`]: the document service saves edits that are made by RESP.
+//! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`sight`] (the screen reader).
+//! - Text documents: [`together`], [`other_editors`].
+//! - Spreadsheets: [`budget`], [`invoice`], [`parity`].
+//! - Managing documents: [`documents`], [`sharing`], [`versions`].
+//! - Starting and crashing: [`start`], [`resume`], [`kills`].
+//! - Users on other machines: [`hosting`].
 
 #![expect(clippy::expect_used, clippy::panic, reason = "tests fail by panicking")]
 
-mod browsers;
+mod backend;
 mod budget;
-mod comments;
-mod composing;
 mod desktop;
 mod documents;
 mod hosting;
 mod invoice;
 mod kills;
 mod other_editors;
-mod outages;
 mod parity;
 mod resume;
+mod session;
 mod sharing;
-mod sheets;
 mod sight;
-mod snapshots;
 mod start;
 mod together;
-mod type_ahead;
 mod versions;
+
+/// The banner that is shown without a connection.
+const OFFLINE: &str = "You are offline. Your edits are kept and will merge when the connection is back.";

@@ -3,11 +3,17 @@
 use shared::names::DocumentId;
 use yrs::{Doc, Text, Transact, WriteTxn, XmlElementPrelim, XmlFragment, XmlTextPrelim};
 
+use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn a_page_of_another_editor_is_shown_says_why_it_is_not_edited_here_and_stays_as_it_is() {
-    let desktop = Desktop::new("other-editor");
+fn data_of_other_editors_is_shown_and_can_be_removed() {
+    let desktop = Desktop::new(Backend::new());
+    view_a_foreign_document(&desktop);
+    remove_a_foreign_root(&desktop);
+}
+
+fn view_a_foreign_document(desktop: &Desktop) {
     let page = Doc::new();
     let update = {
         let mut txn = page.transact_mut();
@@ -18,9 +24,9 @@ fn a_page_of_another_editor_is_shown_says_why_it_is_not_edited_here_and_stays_as
         }
         txn.encode_update_v1()
     };
-    let id: DocumentId = "page".parse().unwrap();
+    let id: DocumentId = "page".parse().expect("an id");
     let key = id.log_key();
-    let mut wire = desktop.cluster.node(desktop.cluster.owner_of(&key)).wire();
+    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).wire();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "page");
     ana.wait_text("Plan\nBuy milk");
@@ -31,13 +37,11 @@ fn a_page_of_another_editor_is_shown_says_why_it_is_not_edited_here_and_stays_as
     ana.types("typed");
     ana.wait_says("All changes saved");
     ana.wait_text("Plan\nBuy milk");
-    let read = desktop.service.request("GET", "/documents/page?format=text", "").unwrap();
+    let read = desktop.backend.service.request("GET", "/documents/page?format=text", "").expect("a response");
     assert!(read.ends_with("\r\n\r\nPlan\nBuy milk"), "{read}");
 }
 
-#[test]
-fn the_owner_removes_another_root_from_a_text_and_writes_on() {
-    let desktop = Desktop::new("other-roots");
+fn remove_a_foreign_root(desktop: &Desktop) {
     let doc = Doc::new();
     let update = {
         let mut txn = doc.transact_mut();
@@ -45,8 +49,8 @@ fn the_owner_removes_another_root_from_a_text_and_writes_on() {
         txn.get_or_insert_text("junk").push(&mut txn, "x");
         txn.encode_update_v1()
     };
-    let key = "notes".parse::<DocumentId>().unwrap().log_key();
-    let mut wire = desktop.cluster.node(desktop.cluster.owner_of(&key)).wire();
+    let key = "notes".parse::<DocumentId>().expect("an id").log_key();
+    let mut wire = desktop.backend.cluster.node(desktop.backend.cluster.owner_of(&key)).wire();
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "notes");
     ana.wait_text("mine\nx");
@@ -60,6 +64,6 @@ fn the_owner_removes_another_root_from_a_text_and_writes_on() {
     ana.types(" again");
     ana.wait_text("mine again");
     ana.wait_says("All changes saved");
-    let read = desktop.service.request("GET", "/roots/notes", "").unwrap();
+    let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("a response");
     assert!(read.contains(r#""count":0"#), "{read}");
 }

@@ -7,6 +7,7 @@ use rustidocs_runtime::testing::curl::curl;
 use rustidocs_sheet::SheetDocument;
 use serde_json::json;
 
+use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 /// The cell at which a person begins, the text and the keys that follow, and the command of a program.
@@ -35,15 +36,15 @@ fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
 
 #[test]
 fn window_page_and_api_end_with_the_same_workbook() {
-    let desktop = Desktop::new("parity");
-    let documents = format!("http://{}/documents", desktop.service.address());
+    let desktop = Desktop::new(Backend::new());
+    let documents = format!("http://{}/documents", desktop.backend.service.address());
     for id in ["page", "api"] {
         curl(&[&documents, "--json", &json!({ "kind": "sheet", "id": id }).to_string()]);
     }
     let window = desktop.sheet("Ana", "window");
     window.wait_says("All changes saved");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
-    let mut page = Script::run(&folder, &["invoice.mjs", &desktop.service.address()], "");
+    let mut page = Script::run(&folder, &["invoice.mjs", &desktop.backend.service.address()], "");
     page.ask("open", json!({ "document": "page" }));
 
     for (at, text, keys, _) in STEPS {

@@ -1,16 +1,17 @@
 //! What a window remembers for the next one.
 
+use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
 fn a_window_starts_offline_where_the_last_one_ended_and_mends_a_word() {
-    let mut desktop = Desktop::new("resume");
+    let mut desktop = Desktop::new(Backend::new());
     std::fs::write(desktop.folder().join("en_US.aff"), "SET UTF-8\nTRY o").unwrap();
     std::fs::write(desktop.folder().join("en_US.dic"), "2\nbring\nspoons").unwrap();
     for made in
         [r#"{"id":"a","kind":"text","title":"Picnic"}"#, r#"{"id":"b","kind":"sheet","title":"Costs"}"#]
     {
-        assert!(desktop.service.request("POST", "/documents", made).is_some());
+        assert!(desktop.backend.service.request("POST", "/documents", made).is_some());
     }
     let ana = desktop.window("Ana", "a");
     ana.wait_for("the list", |sight| sight.lists("Costs, sheet"));
@@ -21,12 +22,13 @@ fn a_window_starts_offline_where_the_last_one_ended_and_mends_a_word() {
     ana.takes_size(360, 500);
     ana.close();
 
-    desktop.service.kill();
+    desktop.backend.service.kill();
     let ana = desktop.window_without_document("Ana");
     ana.wait_text("bring spons");
     ana.wait_size(360, 500);
     ana.types(" Zorro");
     ana.wait_text("bring Zorro spons");
+    ana.wait_says("6 changes not saved");
     ana.presses(&["Left", "Menu"]);
     ana.wait_says("Add to Dictionary");
     ana.presses(&["y"]);

@@ -1,17 +1,17 @@
 //! The view of assistive technologies on a window, through AT-SPI.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Child, Command, Stdio};
 
 use serde::Deserialize;
+use serde_json::json;
 
-/// Python program that prints every widget as JSON.
-const READER: &str = include_str!("sight.py");
-
-/// Python program that asks for windows that do not exist.
-const ASKER: &str = include_str!("gone_windows.py");
+/// A running `sight.py`, which reads the windows of one process.
+pub(crate) struct ScreenReader(Child);
 
 /// All widgets of a window. Hidden ones are here too, because GTK 4.8 does not mark them.
-#[derive(Debug)]
+#[derive(Debug, Deserialize)]
+#[serde(transparent)]
 pub(crate) struct Sight {
     things: Vec<Thing>,
 }
@@ -28,27 +28,44 @@ struct Thing {
     area: Option<[i32; 4]>,
 }
 
+impl ScreenReader {
+    pub(crate) fn start(pid: u32, bus: &str) -> ScreenReader {
+        let mut python = Command::new("/usr/bin/python3");
+        python.args(["-c", include_str!("sight.py"), &pid.to_string()]).env("DBUS_SESSION_BUS_ADDRESS", bus);
+        ScreenReader(
+            python.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3 is installed"),
+        )
+    }
+
+    /// Reads all widgets. Only those with a name in `measured` have an [area](Sight::area). Returns `None`
+    /// while widgets are being added or removed.
+    pub(crate) fn look(&mut self, measured: &[&str]) -> Option<Sight> {
+        self.request(&[&["look"], measured].concat())
+    }
+
+    /// Asks for windows that do not exist, as happens when a window closes just after it was counted.
+    pub(crate) fn ask_for_closed_windows(&mut self) {
+        self.request(&["ask_for_closed_windows"]);
+    }
+
+    fn request(&mut self, request: &[&str]) -> Option<Sight> {
+        writeln!(self.0.stdin.as_mut().expect("a pipe"), "{}", json!(request)).expect("the reader runs");
+        let mut line = String::new();
+        BufReader::new(self.0.stdout.as_mut().expect("a pipe"))
+            .read_line(&mut line)
+            .expect("the reader runs");
+        serde_json::from_str(&line).expect("the reader responds")
+    }
+}
+
+impl Drop for ScreenReader {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 impl Sight {
-    /// The widgets of this process. Only those with a name in `measured` have an [area](Sight::area).
-    pub(crate) fn of(pid: u32, display: &str, bus: &str, measured: &[&str]) -> Sight {
-        let mut python = Command::new("/usr/bin/python3");
-        python.args(["-c", READER, &pid.to_string()]).args(measured);
-        python.env("DISPLAY", display).env("DBUS_SESSION_BUS_ADDRESS", bus);
-        let output = python.output().expect("python3 is installed");
-        // The widgets cannot be read while a window opens or closes.
-        let things = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        Sight { things }
-    }
-
-    /// Asks a process for windows that it does not have. A screen reader does the same if a window closes
-    /// just after it has counted them.
-    pub(crate) fn ask_for_gone_windows(pid: u32, bus: &str) {
-        let mut python = Command::new("/usr/bin/python3");
-        python.args(["-c", ASKER, &pid.to_string()]).env("DBUS_SESSION_BUS_ADDRESS", bus);
-        let output = python.output().expect("python3 is installed");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    }
-
     /// The text in the text view.
     pub(crate) fn text(&self) -> Option<String> {
         self.entry("Text")

@@ -1,11 +1,64 @@
-//! People who write one text.
+//! Users write one text document in the desktop app and in Chromium.
 
-use crate::desktop::Desktop;
+use std::path::Path;
+use std::thread;
+
+use rustidocs_runtime::testing::Script;
+use serde_json::json;
+
+use crate::backend::Backend;
+use crate::desktop::{Desktop, Window};
 
 #[test]
-fn two_people_see_each_others_letters_names_and_that_all_is_saved() {
-    let desktop = Desktop::new("together");
-    let (ana, ben) = (desktop.window("Ana", "notes"), desktop.window("Ben", "notes"));
+fn users_write_one_document_together() {
+    let mut desktop = Desktop::new(Backend::new());
+    let ana = desktop.window("Ana", "notes");
+    ana.wait_says("All changes saved");
+    type_at_once_with_two_browsers(&desktop, &ana);
+
+    // `cargo xtask test` compiles the translations.
+    desktop.speaks("es");
+    let dora = desktop.window("Dora", "notes");
+    dora.wait_says("Todos los cambios guardados");
+    dora.wait_says("15 palabras · 1 línea");
+    dora.close();
+
+    desktop.speaks("en");
+    let ben = desktop.window("Ben", "notes");
+    ben.wait_says("15 words · 1 line");
+    for step in [take_turns_and_undo, compose_a_character, find_replace_and_format] {
+        ana.presses(&["ctrl+a", "BackSpace"]);
+        ben.wait_text("");
+        step(&ana, &ben);
+    }
+}
+
+fn type_at_once_with_two_browsers(desktop: &Desktop, ana: &Window) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
+    let mut pages = Script::run(&folder, &["window.mjs", &desktop.backend.service.address()], "");
+
+    pages.ask("openText", json!({ "document": "notes" }));
+    thread::scope(|scope| {
+        scope.spawn(|| ana.types("a1 a2 a3 a4 a5 "));
+        pages.ask("typeText", json!({ "typed": ["b1 b2 b3 b4 b5 ", "c1 c2 c3 c4 c5 "] }));
+    });
+    let expected = |text: &str| {
+        let mut words: Vec<&str> = text.split_whitespace().collect();
+        words.sort_unstable();
+        // The last space must be there too, because the pages are compared with this text.
+        text.len() == 15 * 3
+            && words.len() == 15
+            && words.iter().zip("aaaaabbbbbccccc".chars()).all(|(word, by)| word.starts_with(by))
+    };
+    let seen = ana.wait_for("all words", |sight| sight.text().is_some_and(|text| expected(&text)));
+    pages.ask("showText", json!({ "text": seen.text() }));
+    ana.wait_for("Ben and Cleo", |sight| {
+        sight.describes("Ben and Cleo are here") || sight.describes("Cleo and Ben are here")
+    });
+    assert_eq!(pages.ask("faults", json!({})), json!([]));
+}
+
+fn take_turns_and_undo(ana: &Window, ben: &Window) {
     ana.wait_for("Ben is here", |sight| sight.describes("Ben is here"));
     ben.wait_for("Ana is here", |sight| sight.describes("Ana is here"));
     ana.types("The garden");
@@ -13,7 +66,7 @@ fn two_people_see_each_others_letters_names_and_that_all_is_saved() {
     ben.presses(&["ctrl+End"]);
     ben.types(" is green.");
     ana.wait_text("The garden is green.");
-    for window in [&ana, &ben] {
+    for window in [ana, ben] {
         window.wait_says("All changes saved");
         window.wait_says("4 words · 1 line");
     }
@@ -27,50 +80,30 @@ fn two_people_see_each_others_letters_names_and_that_all_is_saved() {
     ana.wait_says("All changes saved");
 }
 
-#[test]
-fn both_type_at_once_and_no_letter_is_lost() {
-    let desktop = Desktop::new("at-once");
-    let (ana, ben) = (desktop.window("Ana", "race"), desktop.window("Ben", "race"));
+/// A character is not sent while it is being composed, and remote edits do not interrupt it.
+fn compose_a_character(ana: &Window, ben: &Window) {
+    ana.types("caf");
+    ben.wait_text("caf");
     ana.wait_says("All changes saved");
-    ben.wait_says("All changes saved");
-    for round in 0..5 {
-        ana.types(&format!("a{round} "));
-        ben.types(&format!("b{round} "));
-    }
-    let expected = |text: &str| {
-        let mut words: Vec<&str> = text.split_whitespace().collect();
-        words.sort_unstable();
-        // The last space must be there too, because Ben's text is compared with this one.
-        text.len() == 10 * 3 && words == ["a0", "a1", "a2", "a3", "a4", "b0", "b1", "b2", "b3", "b4"]
-    };
-    let seen = ana.wait_for("all ten words", |sight| sight.text().is_some_and(|text| expected(&text)));
-    ben.wait_text(&seen.text().unwrap_or_default());
+    // Ana types a letter by its number. GTK shows "u00e9" underlined in its place.
+    ana.presses(&["ctrl+shift+u"]);
+    ana.types("00e9");
+    // Ben writes in front of it meanwhile.
+    ben.presses(&["ctrl+Home"]);
+    ben.types("one ");
+    ana.wait_text("one caf");
+    ben.wait_text("one caf");
+    ana.wait_says("All changes saved");
+    ana.presses(&["space"]);
+    ana.wait_text("one café");
+    ben.wait_text("one café");
+    ana.presses(&["ctrl+z"]);
+    ben.wait_for("a composed letter is undone as one", |sight| {
+        sight.text().is_some_and(|text| !text.contains('é') && text.starts_with("one "))
+    });
 }
 
-#[test]
-fn windows_on_the_cluster_itself_go_on_while_the_service_is_down() {
-    let mut desktop = Desktop::new("redis");
-    desktop.service.kill();
-    let server = desktop.cluster.url();
-    let (ana, ben) = (desktop.window_on(&server, "Ana", "plan"), desktop.window_on(&server, "Ben", "plan"));
-    ana.wait_for("Ben is here", |sight| sight.describes("Ben is here"));
-    ana.types("without a service");
-    ben.wait_text("without a service");
-    ana.wait_says("All changes saved");
-    // The service returns, and serves the edits that were made without it.
-    desktop.service.start();
-    let carla = desktop.window("Carla", "plan");
-    carla.wait_text("without a service");
-    carla.presses(&["ctrl+End"]);
-    carla.types("!");
-    ana.wait_text("without a service!");
-}
-
-#[test]
-fn words_are_found_in_a_text_and_counted() {
-    let mut desktop = Desktop::new("text-find");
-    let ana = desktop.window("Ana", "list");
-    ana.wait_says("All changes saved");
+fn find_replace_and_format(ana: &Window, ben: &Window) {
     ana.types("pine nuts and walnuts");
     ana.wait_text("pine nuts and walnuts");
     ana.presses(&["ctrl+Home", "ctrl+f"]);
@@ -90,11 +123,6 @@ fn words_are_found_in_a_text_and_counted() {
     ana.presses(&["Escape"]);
     ana.types("chart");
     ana.wait_text("pine nuts and walchart");
-    // `cargo xtask test` compiles the catalog.
-    desktop.speaks("es");
-    let ben = desktop.window("Ben", "list");
-    ben.wait_says("Todos los cambios guardados");
-    ben.wait_says("4 palabras · 1 línea");
 
     // All matches are replaced in one step of undo.
     ana.presses(&["ctrl+f"]);
@@ -104,5 +132,5 @@ fn words_are_found_in_a_text_and_counted() {
     ana.wait_text("pie uts ad walchart");
     ana.presses(&["Escape", "ctrl+z", "ctrl+End", "ctrl+shift+8", "Return", "Tab", "ctrl+b"]);
     ana.types("tea");
-    ana.wait_text("- pine nuts and walchart\n  - **tea**");
+    ben.wait_text("- pine nuts and walchart\n  - **tea**");
 }

@@ -30,6 +30,7 @@ fn the_first_administrator_signs_in_once_and_gets_back_an_emptied_and_a_deleted_
     ana.clicks("Restore this version");
     ana.wait_text("A year of work on this text");
     ana.presses(&["Escape"]);
+    ana.wait_for("no dialog", |sight| sight.entry("Content of the version").is_none());
 
     ana.presses(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
     ana.wait_says("Delete “notes”?");

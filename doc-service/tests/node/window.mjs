@@ -3,7 +3,6 @@
 //
 //   node window.mjs HOST:PORT
 
-import { cell, goTo, shows } from './cells.mjs'
 import { faults, person, saved, serve, text, until } from './chromium.mjs'
 
 const pages = [await person('Ben'), await person('Cleo')]
@@ -30,30 +29,6 @@ const requests = {
       const shown = await text(page)
       return shown === wanted || shown
     }))
-  },
-
-  async openSheet ({ document }) {
-    await each(async page => {
-      await page.goto(`/d/${document}`)
-      await page.getByRole('grid').waitFor()
-      // The grid is drawn before the service has answered, and takes no letters until then.
-      await saved(page)
-      await cell(page, 'A1').click()
-    })
-  },
-
-  /** Each types into a cell of their own, at the same time. */
-  async typeCells ({ cells }) {
-    await each(async (page, at) => {
-      const [name, content] = Object.entries(cells)[at]
-      await goTo(page, name)
-      await page.keyboard.type(`${content}\n`)
-      await saved(page)
-    })
-  },
-
-  async showCells ({ cells }) {
-    await each(page => Promise.all(Object.entries(cells).map(([name, value]) => shows(page, name, value))))
   },
 
   faults: () => faults

@@ -1,6 +1,8 @@
 //! Tests the rules in which window and page once differed, and the JSON of commands.
 
-use rustidocs_calc::Values;
+use std::time::Duration;
+
+use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::people::Role;
 use rustidocs_sheet::{AuthorId, Axis, EditError, Position, Selection, Sheet, SheetDocument};
 use serde_json::{Value, json};
@@ -185,4 +187,35 @@ fn a_formula_means_the_cells_that_its_author_saw() {
     // A service that starts again knows the layouts that its browsers saw.
     let loaded = SheetDocument::load(8, &fixture.document.document().snapshot().unwrap()).unwrap();
     assert_eq!(loaded.workbook().layout_id(), fixture.document.workbook().layout_id());
+}
+
+#[test]
+fn typed_formulas_are_stored_and_calculated() {
+    let mut fixture = Fixture::with("8\n3\n5");
+    let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
+    let formulas = [
+        ("=A1+A2*A3-A1/2^2", "21"),
+        ("=A1&\"x\"&A2", "8x3"),
+        ("=(A1>A2)&(A1<=A2)&(A1<>A3)&(A1=8)", "TRUEFALSETRUETRUE"),
+        ("=SUM(A1:A3)", "16"),
+        ("=AVERAGE(A1:A2)", "5.5"),
+        ("=MIN(A1:A3)", "3"),
+        ("=MAX(A1:A3)", "8"),
+        ("=COUNT(A1:A4)", "3"),
+        ("=IF(A1<A2,\"less\",\"more\")", "more"),
+        ("=ROUND(A1/A2,2)", "2.67"),
+    ];
+    for (row, (formula, _)) in formulas.iter().enumerate() {
+        fixture.run(json!({"do": "type", "at": [row, 1], "text": formula})).unwrap();
+    }
+    evaluator.load(fixture.document.workbook());
+    let values = evaluator.wait(Duration::from_secs(60)).unwrap();
+    for (row, (formula, value)) in formulas.into_iter().enumerate() {
+        assert_eq!(fixture.typed(&format!("B{}", row + 1)), formula);
+        assert_eq!(
+            values.shown(fixture.sheet(), fixture.sheet().key_at(row, 1).unwrap()),
+            value,
+            "{formula}"
+        );
+    }
 }

@@ -1,0 +1,70 @@
+//! The servers of one test: a cluster and a document service.
+
+use std::path::Path;
+use std::process::Command;
+
+use rustidocs_runtime::testing::{Cluster, Service, TempFolder, binary, wait};
+
+/// Name of the file with the secret of the service.
+pub(crate) const SECRET: &str = "secret";
+
+/// Fields are dropped from the top, so the service stops before its cluster.
+pub(crate) struct Backend {
+    pub(crate) service: Service,
+    pub(crate) cluster: Cluster,
+    folder: TempFolder,
+}
+
+impl Backend {
+    /// Starts one node and a service that is open to everyone.
+    pub(crate) fn new() -> Backend {
+        Backend::with_nodes(1)
+    }
+
+    /// Like [`Backend::new`], for tests that connect to the cluster directly or kill its nodes.
+    pub(crate) fn with_nodes(nodes: usize) -> Backend {
+        Backend::start(TempFolder::new("desktop"), nodes, &[])
+    }
+
+    /// Like [`Backend::new`], with a service that requires a [link](Backend::link).
+    pub(crate) fn with_links() -> Backend {
+        let folder = TempFolder::new("desktop");
+        let secret = folder.path().join(SECRET).display().to_string();
+        std::fs::write(&secret, "a secret for the tests of the desktop app").expect("a file");
+        Backend::start(folder, 1, &["--secret-file", &secret])
+    }
+
+    fn start(folder: TempFolder, nodes: usize, options: &[&str]) -> Backend {
+        let cluster = Cluster::ours(nodes, 0);
+        let service = Service::start_on(&cluster.url(), folder.path(), options);
+        Backend { service, cluster, folder }
+    }
+
+    /// The service's address, for `--server`.
+    pub(crate) fn url(&self) -> String {
+        format!("ws://{}", self.service.address())
+    }
+
+    /// A link that `rustidocs-server token` prints for these arguments.
+    pub(crate) fn link(&self, arguments: &str) -> String {
+        let mut server = Command::new(binary::ours(binary::SERVER));
+        server
+            .arg("token")
+            .args(arguments.split(' '))
+            .args(["--url", &format!("http://{}", self.service.address())]);
+        let printed = server.env("RUSTIDOCS_SECRET_FILE", self.folder.path().join(SECRET)).output();
+        String::from_utf8_lossy(&printed.expect("a token").stdout).trim().to_owned()
+    }
+
+    /// Waits until the CSV export of a spreadsheet contains `text`, and returns the response.
+    #[track_caller]
+    pub(crate) fn wait_csv(&self, document: &str, text: &str) -> String {
+        let path = format!("/documents/{document}?format=csv");
+        wait::until_some(text, || self.service.get(&path).filter(|response| response.contains(text)))
+    }
+
+    /// A directory for the test's files.
+    pub(crate) fn folder(&self) -> &Path {
+        self.folder.path()
+    }
+}

@@ -1,0 +1,85 @@
+//! Sessions that connect to the cluster directly (`--server redis://…`).
+
+use desktop_client::session::DirectoryRequest;
+use rustidocs_runtime::testing::wait;
+use rustidocs_runtime::time::{Duration, Instant};
+
+use super::Client;
+use crate::backend::Backend;
+
+/// Longest wait for a snapshot. The service writes one every 3 s after a change. The rest is for a loaded
+/// machine.
+const SNAPSHOT_WITHIN: Duration = Duration::from_secs(12);
+
+fn connect(backend: &Backend, user: &str, kind: &str, document: &str) -> Client {
+    let mut client =
+        Client::open(backend, user, &["--server", &backend.cluster.url(), "--kind", kind, document]);
+    client.wait_saved();
+    client
+}
+
+fn wait_snapshot(backend: &Backend, document: &str, text: &str) {
+    let key = format!("doc:{{{document}}}");
+    let mut wire = backend.cluster.node(backend.cluster.owner_of(&key)).wire();
+    wait::until("GET returns the text", || wire.call(&["GET", &key]).as_str() == Some(text));
+}
+
+#[test]
+fn editing_works_without_the_service() {
+    let mut backend = Backend::with_nodes(3);
+    backend.service.kill();
+    let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| connect(&backend, user, "sheet", "costs"));
+    ana.fill("A1", "6");
+    ben.fill("B2", "=A1*7");
+    for mut client in [ana, ben] {
+        client.wait_cell("A1", "6");
+        client.wait_cell("B2", "=A1*7");
+        client.wait_saved();
+    }
+
+    let [mut ana, mut ben] = ["Ana", "Ben"].map(|user| connect(&backend, user, "text", "plan"));
+    ana.wait_for("Ben is here", |ana| ana.reported.peers == ["Ben"]);
+    ana.insert(0, "direct");
+    ben.wait_text("direct");
+    ana.wait_saved();
+
+    backend.service.start();
+    let mut carla = Client::text(&backend, "Carla", "plan");
+    carla.wait_text("direct");
+    carla.insert(6, "!");
+    ana.wait_text("direct!");
+}
+
+#[test]
+fn deleting_closes_the_document_for_everyone() {
+    let backend = Backend::with_nodes(3);
+    let [mut ana, carl] = ["Ana", "Carl"].map(|user| connect(&backend, user, "sheet", "plan"));
+    let mut ben = Client::sheet(&backend, "Ben", "plan");
+    ben.wait_saved();
+    ana.wait_for("the list", |ana| ana.reported.titles == ["plan"]);
+    ana.session().request(DirectoryRequest::Delete(ana.handle.document.clone())).unwrap();
+    for mut client in [ana, ben, carl] {
+        client.wait_for("the document closes", |client| client.reported.closed.is_some());
+        assert_eq!(client.reported.closed.as_deref(), Some("Somebody deleted this document."));
+    }
+}
+
+#[test]
+fn the_service_writes_snapshots_of_direct_edits_even_after_a_restart() {
+    let mut backend = Backend::with_nodes(3);
+    let mut ana = connect(&backend, "Ana", "text", "plan");
+    ana.insert(0, "one\n");
+    ana.wait_saved();
+    let saved = Instant::now();
+    wait_snapshot(&backend, "plan", "one\n");
+    assert!(saved.elapsed() < SNAPSHOT_WITHIN, "{:?}", saved.elapsed());
+    drop(ana);
+
+    // While the service is down, nobody answers the request to save. The session asks again when it is back.
+    backend.service.kill();
+    let mut ana = connect(&backend, "Ana", "text", "later");
+    ana.insert(0, "two\n");
+    ana.wait_saved();
+    backend.service.start();
+    wait_snapshot(&backend, "later", "two\n");
+}

@@ -1,0 +1,190 @@
+//! The app's session against real servers, without a window.
+//!
+//! # Layout
+//!
+//! - [`outages`]: editing offline. [`direct`]: connecting straight to the cluster. [`links`]: access and TLS.
+
+use clap::Parser;
+use desktop_client::command_line::{self, Defaults, Flags};
+use desktop_client::session::replica::{TextReplica, sheet};
+use desktop_client::session::status::Status;
+use desktop_client::session::{DocumentHandle, Session, Settings};
+use rustidocs_document::Kind;
+use rustidocs_runtime::testing::wait;
+use rustidocs_sheet::document::genesis::FIRST_SHEET;
+use rustidocs_sheet::{Change, Edit, Position, SheetDocument};
+
+use crate::backend::Backend;
+
+mod direct;
+mod links;
+mod outages;
+
+/// A session with one open document. Dropping it closes the session, as closing the window does.
+pub(crate) struct Client {
+    session: Option<Session>,
+    handle: DocumentHandle,
+    text: TextReplica,
+    spreadsheet: SheetDocument,
+    is_untouched: bool,
+    reported: Reported,
+}
+
+/// Everything that the session has reported, apart from the document's content.
+#[derive(Debug, Default)]
+struct Reported {
+    status: Status,
+    peers: Vec<String>,
+    titles: Vec<String>,
+    notices: Vec<String>,
+    changes: Vec<Change>,
+    reopen_as: Option<Kind>,
+    closed: Option<String>,
+}
+
+impl Client {
+    /// Starts a session from the app's command line. All sessions of a user share a state directory.
+    pub(crate) fn open(backend: &Backend, user: &str, arguments: &[&str]) -> Client {
+        let flags = Flags::parse_from([&["rustidocs", "--name", user], arguments].concat());
+        let options = command_line::options(flags, Defaults::default()).expect("valid arguments");
+        let state = backend.folder().join(format!("state-{user}"));
+        let settings = Settings { server: options.server, person: options.person, state };
+        let mut session = Session::start(settings, || {}).expect("a session");
+        let (id, kind) = options.document.expect("a document");
+        let handle = session.open(id, kind, true).expect("the session runs");
+        Client {
+            session: Some(session),
+            text: TextReplica::new(handle.client).expect("a text"),
+            spreadsheet: SheetDocument::new(handle.client).expect("a spreadsheet"),
+            handle,
+            is_untouched: true,
+            reported: Reported::default(),
+        }
+    }
+
+    /// Opens a text document through the service.
+    fn text(backend: &Backend, user: &str, document: &str) -> Client {
+        Client::open(backend, user, &["--server", &backend.url(), document])
+    }
+
+    /// Opens a spreadsheet through the service.
+    fn sheet(backend: &Backend, user: &str, document: &str) -> Client {
+        Client::open(backend, user, &["--server", &backend.url(), "--kind", "sheet", document])
+    }
+
+    fn session(&self) -> &Session {
+        self.session.as_ref().expect("an open session")
+    }
+
+    /// Types at a position in the text, one edit per character.
+    fn insert(&mut self, at: usize, text: &str) {
+        for (at, character) in (at..).zip(text.chars()) {
+            let update = self.text.splice(at, 0, &character.to_string()).expect("an edit");
+            self.send(update.expect("an update"));
+        }
+    }
+
+    /// Types into a cell.
+    pub(crate) fn fill(&mut self, cell: &str, text: &str) {
+        let at = Position::named(cell).expect("an address");
+        let edit = self.spreadsheet.type_into(FIRST_SHEET, at, text).expect("an edit");
+        self.send_edit(edit);
+    }
+
+    fn send_edit(&mut self, edit: Edit) {
+        edit.updates.into_iter().for_each(|update| self.send(update.into()));
+    }
+
+    fn send(&mut self, update: bytes::Bytes) {
+        self.is_untouched = false;
+        // An earlier "All changes saved" does not cover this edit.
+        self.reported.status = Status::default();
+        self.handle.edit(update).expect("the session runs");
+    }
+
+    /// The content of a cell as it was typed.
+    fn cell(&self, cell: &str) -> String {
+        let Position { row, col } = Position::named(cell).expect("an address");
+        let workbook = self.spreadsheet.workbook();
+        let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet");
+        workbook.typed(sheet, sheet.key_at(row, col).expect("a cell"))
+    }
+
+    #[track_caller]
+    pub(crate) fn wait_saved(&mut self) {
+        self.wait_label("All changes saved");
+    }
+
+    #[track_caller]
+    fn wait_label(&mut self, label: &str) {
+        self.wait_for(label, |client| client.reported.status.label() == label);
+    }
+
+    #[track_caller]
+    fn wait_banner(&mut self, banner: &str) {
+        self.wait_for(banner, |client| client.reported.status.banner().as_deref() == Some(banner));
+    }
+
+    #[track_caller]
+    fn wait_text(&mut self, text: &str) {
+        self.wait_for(text, |client| client.text.text().to_string() == text);
+    }
+
+    #[track_caller]
+    fn wait_cell(&mut self, cell: &str, text: &str) {
+        self.wait_for(&format!("{text} in {cell}"), |client| client.cell(cell) == text);
+    }
+
+    #[track_caller]
+    fn wait_for(&mut self, what: &str, done: impl Fn(&Client) -> bool) {
+        wait::until(what, || {
+            self.receive();
+            done(self)
+        });
+    }
+
+    fn receive(&mut self) {
+        let (batch, reported) = (self.session().take(), &mut self.reported);
+        reported.notices.extend(batch.notices.into_iter().map(|notice| notice.words));
+        if let Some((_, kind)) = batch.created {
+            reported.reopen_as = Some(kind);
+        }
+        if let Some(Ok(listing)) = batch.directory {
+            reported.titles = listing.entries.into_iter().map(|entry| entry.title).collect();
+        }
+        let Some(news) = batch.document.filter(|news| news.opening_id == self.handle.opening_id) else {
+            return;
+        };
+        if let Some(status) = news.status {
+            reported.status = status;
+        }
+        if let Some(peers) = news.peers {
+            reported.peers = peers.into_iter().map(|peer| peer.person.name).collect();
+        }
+        if let Some(notice) = news.closed {
+            reported.closed = Some(notice.words);
+        }
+        if news.updates.is_empty() {
+            return;
+        }
+        match self.handle.kind {
+            Kind::Text => drop(self.text.apply(&news.updates).expect("valid updates")),
+            Kind::Sheet => {
+                let changes = sheet::apply(&mut self.spreadsheet, self.is_untouched, &news.updates);
+                reported.changes.extend(changes.expect("valid updates"));
+            }
+        }
+        self.is_untouched = false;
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{:?}, {:#?}", self.text.text().to_string(), self.reported);
+        }
+        if let Some(session) = self.session.take() {
+            session.close();
+        }
+    }
+}
