@@ -268,11 +268,6 @@ const requests = {
 
   /** The search finds a document behind a thousand newer ones. A request that hangs is made again. */
   async findOld () {
-    const make = title => fetch(`http://${process.argv[2]}/documents`, {
-      method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ kind: 'text', title })
-    }).then(answer => answer.json())
-    await make('Old résumé')
-    for (let round = 0; round < 21; round++) await Promise.all(Array.from({ length: 50 }, () => make('Newer')))
     const page = await person('Gus')
     await page.goto('/')
     await page.getByText('Show older documents').waitFor()

@@ -42,6 +42,10 @@ export async function person (name, options = {}) {
     if (localStorage.getItem('rustidocs.name') === null) localStorage.setItem('rustidocs.name', name)
     document.addEventListener('securitypolicyviolation', ({ violatedDirective, blockedURI }) =>
       console.error(`policy: ${violatedDirective} ${blockedURI}`))
+    // Names fade and the caret blinks. That keeps the compositor busy, and axe would check a random frame.
+    const still = new CSSStyleSheet()
+    still.replaceSync('.of-other .name, .grid-other > span, .cm-cursorLayer { animation: none !important; opacity: 1 !important }')
+    document.adoptedStyleSheets.push(still)
   }, name)
   context.on('request', request => {
     if (new URL(request.url()).hostname !== NAME && !/^(blob|data):/.test(request.url())) faults.push(`a request to ${request.url()}`)
@@ -70,14 +74,10 @@ export const clipboard = () => withClipboard(() => navigator.clipboard.readText(
 
 /** Fails if people with assistive technologies would meet a serious barrier on this page. */
 export async function accessible (page) {
-  await page.evaluate(axe.source)
+  if (await page.evaluate(() => globalThis.axe === undefined)) await page.evaluate(axe.source)
   const barriers = await page.evaluate(async () => {
-    // The name at a caret fades. It is checked as it is meant to be read, and not at a chance moment of that.
-    const [sheet, before] = [new CSSStyleSheet(), [...document.adoptedStyleSheets]]
-    sheet.replaceSync('.of-other .name { animation: none !important; opacity: 1 !important }')
-    document.adoptedStyleSheets = [...before, sheet]
-    const { violations } = await globalThis.axe.run()
-    document.adoptedStyleSheets = before
+    // Without `resultTypes`, axe also builds a selector for every element that passes.
+    const { violations } = await globalThis.axe.run({ resultTypes: ['violations'] })
     const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')
     return serious.flatMap(({ id, nodes }) => nodes.map(({ html, any }) => `${id}: ${html} ${any[0]?.message ?? ''}`))
   })
@@ -94,10 +94,10 @@ export const status = page => page.locator('.saving-words')
 export async function until (what, isSo) {
   const end = Date.now() + 15_000
   let last
-  while (Date.now() < end) {
+  for (let pause = 20; Date.now() < end; pause = Math.min(2 * pause, 100)) {
     last = await isSo()
     if (last === true) return
-    await new Promise(resolve => setTimeout(resolve, 20))
+    await new Promise(resolve => setTimeout(resolve, pause))
   }
   assert.fail(`${what}: ${JSON.stringify(last)}`)
 }

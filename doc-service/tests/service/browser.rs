@@ -1,6 +1,9 @@
 //! Two people write in real Chromium.
 
+use rustidocs_runtime::testing::Cluster;
 use serde_json::{Value, json};
+use shared::limits::DOCUMENTS_LISTED_MAX;
+use shared::names::{DocumentId, workspace_key};
 
 use crate::support::http::request;
 use crate::support::stage::Stage;
@@ -10,10 +13,37 @@ use crate::support::yjs::Yjs;
 /// Most bytes that a first visit to a text transfers. The goal is 300 KiB; the rest is for repeated requests.
 const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
 
+/// The web app cannot tell how many nodes there are, and idle nodes would use CPU time for the whole story.
+fn single_node() -> Stage {
+    Stage::on(Cluster::ours(1, 0), &[])
+}
+
+/// Creates a document, and more newer ones than the list shows. Those are copied inside the node, which is
+/// much faster than a thousand requests.
+fn bury_document(stage: &Stage, title: &str) {
+    for (id, title) in [("old", title), ("newer", "Newer")] {
+        let body = json!({ "kind": "text", "id": id, "title": title });
+        assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);
+    }
+    let key = |id: &str| id.parse::<DocumentId>().expect("an id").meta_key();
+    let mut wire = stage.cluster.node(0).wire();
+    let [workspace, modified] = ["workspace", "modified"]
+        .map(|field| wire.call(&["HGET", &key("newer"), field]).as_str().expect(field).to_owned());
+    let dump = wire.call(&["DUMP", &key("newer")]);
+    let copies = DOCUMENTS_LISTED_MAX + 50;
+    for id in (0..copies).map(|number| format!("newer-{number}")) {
+        wire.send(&[&b"RESTORE"[..], key(&id).as_bytes(), b"0", dump.as_bytes().expect("a dump")]);
+        wire.send(&["ZADD", &workspace_key(&workspace), &modified, &id]);
+    }
+    for _ in 0..copies {
+        assert_eq!((wire.read().as_str(), wire.read().as_int()), (Some("OK"), Some(1)));
+    }
+}
+
 /// All steps share one browser, because its start takes seconds.
 #[test]
 fn people_write_together_in_the_browser() {
-    let mut stage = Stage::ours();
+    let mut stage = single_node();
     let page = stage.service.get("/").unwrap();
     assert!(page.contains("<script"), "the page is not built into the service: type `cargo xtask web`");
     let mut people = Yjs::run(&["browser.mjs", &stage.address()]);
@@ -42,13 +72,14 @@ fn people_write_together_in_the_browser() {
     ask("renameAndDelete", json!({}));
     ask("keepNothing", json!({}));
     ask("spanish", json!({}));
+    bury_document(&stage, "Old résumé");
     ask("findOld", json!({}));
     assert_eq!(ask("faults", json!({})), json!([]));
 }
 
 #[test]
 fn people_fill_one_sheet_together_in_the_browser() {
-    let mut stage = Stage::ours();
+    let mut stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     let mut people = Yjs::run(&["sheets.mjs", &stage.address()]);
@@ -70,7 +101,7 @@ fn people_fill_one_sheet_together_in_the_browser() {
 
 #[test]
 fn a_fast_typist_loses_no_key_and_changes_no_other_cell_while_the_service_does_not_answer() {
-    let stage = Stage::ours();
+    let stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Quick", "id": "quick" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     let mut ana = Yjs::run(&["typing.mjs", &stage.address()]);
