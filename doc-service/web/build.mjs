@@ -43,6 +43,23 @@ const helpAlone = {
   },
 }
 
+/** Compiles a gettext catalog for `src/messages/gettext.ts`, without the messages that only the desktop app uses. */
+const catalogs = {
+  name: 'catalogs',
+  setup(build) {
+    const sources = readdirSync('src/messages').map(name => readFileSync(join('src/messages', name), 'utf8'))
+    const isUsed = id =>
+      sources.some(source => source.includes(`'${id.replaceAll("'", "\\'")}'`) || source.includes(JSON.stringify(id)))
+    build.onLoad({ filter: /\.po$/ }, ({ path }) => {
+      const [[, [header]], ...entries] = parseCatalog(readFileSync(path, 'utf8'))
+      const translations = Object.fromEntries(entries.filter(([id, forms]) => isUsed(id) && forms.every(Boolean)))
+      // The plural rule is a C expression, which is also valid JavaScript.
+      const [, rule] = header.match(/\bplural=([n\d ()!=<>%&|?:]+);/)
+      return { contents: `export const translations = ${JSON.stringify(translations)}, plural = n => Number(${rule})` }
+    })
+  },
+}
+
 const { metafile, outputFiles } = await build({
   absWorkingDir: process.cwd(),
   entryPoints: { app: 'src/main.ts' },
@@ -52,7 +69,7 @@ const { metafile, outputFiles } = await build({
   target: ['chrome111', 'firefox115', 'safari16.4'],
   minify: true,
   charset: 'utf8',
-  plugins: [markdownAlone, helpAlone],
+  plugins: [markdownAlone, helpAlone, catalogs],
   loader: { '.tsv': 'text' },
   legalComments: 'none',
   entryNames: '[name]-[hash]',
@@ -102,6 +119,16 @@ for (const [name, content] of files) {
   write(`${name}.br`, brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_SIZE_HINT]: content.length } }))
 }
 for (const name of readdirSync('dist')) if (!written.has(name)) rmSync(join('dist', name))
+
+/** Returns each message of a .po file with its translated forms. The first entry is the header. */
+function parseCatalog(text) {
+  const entries = []
+  for (const [, keyword, literal] of text.replace(/"\r?\n"/g, '').matchAll(/^(msgid|msgstr)(?:\[\d\])? (".*")$/gm)) {
+    if (keyword === 'msgid') entries.push([JSON.parse(literal), []])
+    else entries.at(-1)[1].push(JSON.parse(literal))
+  }
+  return entries
+}
 
 /** Adds a file with a hash in its name, and returns that name. */
 function addNamed(stem, ending, content) {

@@ -68,7 +68,7 @@ cargo xtask COMMAND
                      make the Debian packages and an archive in target/package, from a release
                      build or from the programs in DIR
   tidy               check import rules, module docs, file sizes, line widths and translations
-  po                 bring the catalogs in desktop-client/po up to date with the messages in the code
+  po                 bring the catalogs in po/ up to date with the messages in the code
   web                build the page for the browser; `cargo build` then puts it into the service
   pictures           take the pictures in docs/pictures anew
   setup              only install what is missing

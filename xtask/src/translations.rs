@@ -1,7 +1,7 @@
-//! The translations of the window: finds its messages, checks the catalogs, and compiles them.
+//! Translations for the desktop and web apps: extracts messages, checks the catalogs, and compiles them.
 //!
-//! Debian 12's xgettext does not know Rust. So the messages in the code are found here, and xgettext adds
-//! those of the other files.
+//! Debian 12's xgettext supports neither Rust nor TypeScript, so their messages are extracted here. xgettext
+//! adds those of the other files.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -15,7 +15,7 @@ use crate::repository::{built, root};
 use crate::tidy::texts;
 
 /// The folder of the catalogs. Its file `LINGUAS` names the languages.
-const PO: &str = "desktop-client/po";
+const PO: &str = "po";
 
 /// Code whose messages the window shows.
 const CODE: [&str; 7] = [
@@ -28,12 +28,16 @@ const CODE: [&str; 7] = [
     "shared/runtime/src/tls",
 ];
 
+/// The TypeScript files with the web app's messages.
+const WEB_MESSAGES: &str = "doc-service/web/src/messages";
+
 /// The calls that mark a message in the code. `true` means that the call has a plural as its second text.
-const MARKS: [(&str, bool); 6] = [
+const MARKS: [(&str, bool); 7] = [
     ("tr(", false),
     ("tr!(", false),
     ("msgid(", false),
     (ERROR, false),
+    ("trn(", true),
     ("trn!(", true),
     ("msgid_plural(", true),
 ];
@@ -70,14 +74,15 @@ pub(crate) fn update() -> Outcome {
     Ok(())
 }
 
-/// Checks that every catalog translates every message.
+/// Checks that every catalog translates every message, with the right placeholders.
 pub(crate) fn check() -> Outcome {
     let template = template()?;
     catalogs()?.into_iter().try_for_each(|(_, catalog)| {
         let mut compare = tool("msgcmp", &["--no-fuzzy-matching"]);
         compare.arg(catalog).arg(&template);
         finish(compare).map_err(|_| "messages are not translated: `cargo xtask po` adds them".to_owned())
-    })
+    })?;
+    compile(&built("po"))
 }
 
 /// Compiles the catalogs into a folder `locale` in this folder. A wrong placeholder is an error.
@@ -110,11 +115,14 @@ fn catalogs() -> Result<Vec<(String, PathBuf)>, String> {
 
 /// Writes all messages into a template, and returns that file.
 fn template() -> Result<PathBuf, String> {
-    let mut messages = BTreeMap::new();
+    let web = fs::read_dir(root().join(WEB_MESSAGES)).map_err(|error| format!("{WEB_MESSAGES}: {error}"))?;
+    let mut files: Vec<PathBuf> = web.flatten().map(|entry| entry.path()).collect();
     for folder in CODE {
-        for file in texts(&root().join(folder))? {
-            messages.extend(marked(&read(&file)?));
-        }
+        files.extend(texts(&root().join(folder))?);
+    }
+    let mut messages = BTreeMap::new();
+    for file in files {
+        messages.extend(marked(&read(&file)?));
     }
     let palette = read(&root().join(PALETTE))?;
     messages.extend(palette.lines().filter_map(|line| Some((line.split('\t').next()?.to_owned(), None))));
@@ -135,7 +143,7 @@ fn template() -> Result<PathBuf, String> {
     finish(all).map(|()| template)
 }
 
-/// Finds the messages in Rust code, each with its plural. Escapes stay, because a catalog has the same.
+/// Finds the messages in Rust or TypeScript code, each with its plural, escaped as in a catalog.
 fn marked(code: &str) -> Vec<(String, Option<String>)> {
     let product = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines: Vec<&str> = product.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
@@ -158,15 +166,17 @@ fn marked(code: &str) -> Vec<(String, Option<String>)> {
 
 /// Reads the string literal with which some code begins. Returns its text, and the code behind it.
 fn literal(code: &str) -> Option<(String, &str)> {
-    let (mut text, mut rest) = (String::new(), code.trim_start().strip_prefix('"')?);
+    let (quote, mut rest) = code.trim_start().split_at_checked(1)?;
+    let quote = quote.parse().ok().filter(|quote| matches!(quote, '"' | '\''))?;
+    let mut text = String::new();
     loop {
-        let (plain, end) = rest.split_at(rest.find(['"', '\\'])?);
-        text.push_str(plain);
+        let (plain, end) = rest.split_at(rest.find([quote, '\\'])?);
+        text.push_str(&plain.replace('"', "\\\""));
         rest = match end.as_bytes() {
-            [b'"', ..] => return Some((text, &end[1..])),
+            [b'"' | b'\'', ..] => return Some((text, &end[1..])),
             [_, b'\n', ..] => end[1..].trim_start(),
             _ => {
-                text.push_str(end.get(..2)?);
+                text.push_str(&end.get(..2)?.replace("\\'", "'"));
                 &end[2..]
             }
         };
@@ -191,6 +201,13 @@ fn made(folder: &Path) -> Result<PathBuf, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn extracts_typescript_literals() {
+        let code = r#"{ a: tr('it\'s "kg"'), b: tr("it's"), c: n => trn('row', 'rows', n), d: 'other' }"#;
+        let found: Vec<String> = marked(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
+        assert_eq!(found, [r#"it's \"kg\" None"#, "it's None", r#"row Some("rows")"#]);
+    }
 
     #[test]
     fn marked_texts_are_found_and_no_others() {

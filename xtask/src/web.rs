@@ -12,8 +12,16 @@ use crate::{Outcome, setup};
 /// The folder of the application, in the repository.
 pub(crate) const FOLDER: &str = "doc-service/web";
 
-/// The table of functions that the application offers, from its folder.
-const FUNCTIONS: &str = "../../shared/sheet/src/formula/functions.tsv";
+/// The inputs of the build, relative to [`FOLDER`].
+const INPUTS: [&str; 7] = [
+    "src",
+    "build.mjs",
+    "package-lock.json",
+    "tsconfig.json",
+    "../../po",
+    "../../shared/sheet/src/formula/functions.tsv",
+    "../../shared/sheet/src/style/palette.tsv",
+];
 
 /// Records the time of the last build. Git ignores it together with the packages.
 const STAMP: &str = "node_modules/.built";
@@ -47,9 +55,7 @@ pub(crate) fn run(script: &str) -> Outcome {
 /// Returns true if nothing has changed since the last build.
 fn is_new(folder: &Path) -> bool {
     let Some(built) = modified(&folder.join(STAMP)) else { return false };
-    let mut paths: Vec<PathBuf> = ["src", "build.mjs", "package-lock.json", "tsconfig.json", FUNCTIONS]
-        .map(|name| folder.join(name))
-        .into();
+    let mut paths: Vec<PathBuf> = INPUTS.map(|name| folder.join(name)).into();
     while let Some(path) = paths.pop() {
         if modified(&path).is_none_or(|time| time > built) {
             return false;

@@ -188,7 +188,8 @@ function save(content: Blob, name: string): void {
 
 function notKept(losses: Losses): HTMLElement[] {
   const parts = Object.entries(losses) as Array<[keyof typeof messages.files.parts, number]>
-  const name = (part: keyof typeof messages.files.parts, count: number): string => messages.files.parts[part]?.(count) ?? part
+  const name = (part: keyof typeof messages.files.parts, count: number): string =>
+    (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
   return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 

@@ -6,5 +6,6 @@ import { messages } from '../../messages'
 export function explained(error: string): string {
   const hasComma = (1.5).toLocaleString(navigator.language).includes(',')
   const hint = error === '#ERROR!' && hasComma ? messages.grid.decimalHint : ''
-  return [error, messages.grid.errors[error], hint].filter(Boolean).join(' ')
+  const reason = messages.grid.errors[error]
+  return [error, reason && `${reason}.`, hint].filter(Boolean).join(' ')
 }
