@@ -8,7 +8,7 @@ use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
 use relm4::{ComponentController, ComponentSender, adw, gtk};
-use rustidocs_files::text::{self, TextForm};
+use rustidocs_files::text::{self, ENCODINGS, TextForm};
 use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process, prose};
 use rustidocs_runtime::fs;
 use rustidocs_sheet::Locale;
@@ -21,14 +21,6 @@ use crate::session::room::driver::random_client;
 use crate::sheet::page::SheetContent;
 use crate::ui::named::named;
 
-/// Names of the files that can be opened.
-const TEXTS: [&str; 3] = ["csv", "tsv", "tab"];
-const OTHERS: [&str; 12] =
-    ["xlsx", "xlsm", "xls", "xlsb", "ods", "md", "markdown", "txt", "html", "htm", "docx", "zip"];
-
-/// Encodings to choose from. A guessed one is added.
-const ENCODINGS: [&str; 6] =
-    ["UTF-8", "windows-1252", "windows-1250", "windows-1251", "UTF-16LE", "Shift_JIS"];
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
 const DECIMALS: [(char, &str); 2] = [('.', msgid("Point: 1.5")), (',', msgid("Comma: 1,5"))];
@@ -123,7 +115,7 @@ async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<N
     let ending = path.extension().map(|ending| ending.to_string_lossy().to_lowercase()).unwrap_or_default();
     let bytes = in_background(move || fs::read(&path)).await?.map_err(|error| error.to_string())?;
     let mut options = Options { locale: locale_name(|name| std::env::var(name).ok()), text: None };
-    if TEXTS.contains(&ending.as_str()) {
+    if file::extensions::DELIMITED.contains(&ending.as_str()) {
         let Some(form) = ask_form(window, &name, &bytes, &options.locale).await? else { return Ok(None) };
         options.text = Some(form);
     }
@@ -190,7 +182,7 @@ pub(super) async fn choose(
         gtk::FileChooserNative::new(Some(title), Some(window), action, Some(accept), Some(tr("_Cancel")));
     let filter = gtk::FileFilter::new();
     filter.set_name(Some(tr("Texts and spreadsheets")));
-    for ending in OTHERS.iter().chain(&TEXTS) {
+    for ending in file::extensions::all() {
         filter.add_suffix(ending);
     }
     match name {

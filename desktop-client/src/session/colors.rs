@@ -29,24 +29,23 @@ mod tests {
     }
 
     #[test]
-    fn who_says_a_colour_that_another_has_gets_a_free_one() {
-        let ana = Person::new("Ana", Some(PALETTE[3]));
-        let mut peers = [peer(5, "Ben", PALETTE[3]), peer(9, "Carla", PALETTE[4])];
-        assert_eq!(
-            tell_apart(7, &ana, &mut peers).color,
-            PALETTE[5],
-            "Ben was first, and Carla says the next"
-        );
-        assert_eq!(peers[0].person.color, PALETTE[3]);
-        assert_eq!(peers[1].person.color, PALETTE[4]);
-    }
-
-    #[test]
-    fn a_persons_windows_look_alike() {
-        let ana = Person::new("Ana", None);
-        let mut peers = [Peer { client: 2, person: ana.clone(), caret: None, state: Value::Null }];
-        assert_eq!(tell_apart(1, &ana, &mut peers), ana);
-        assert_eq!(peers[0].person, ana);
+    fn avatars_match_the_shared_cases() {
+        let cases = include_str!("../../../shared/document/src/people/avatars.tsv");
+        for line in cases.lines().filter(|line| !line.starts_with('#')) {
+            let (users, expected) = line.split_once('\t').unwrap();
+            let user = |(client, user): (ClientId, &str)| match user.split_once('=') {
+                Some((name, color)) => peer(client, name, PALETTE[color.parse::<usize>().unwrap()]),
+                None => peer(client, user, ""),
+            };
+            let mut peers: Vec<Peer> = (0..).zip(users.split(", ")).map(user).collect();
+            let (own, others) = peers.split_first_mut().unwrap();
+            own.person = tell_apart(own.client, &own.person, others);
+            let avatar = |Peer { person, .. }: &Peer| {
+                let color = PALETTE.iter().position(|color| *color == person.color).unwrap();
+                format!("{}={color}", person.initials())
+            };
+            assert_eq!(peers.iter().map(avatar).collect::<Vec<_>>().join(", "), expected, "{line}");
+        }
     }
 
     proptest! {

@@ -1,23 +1,8 @@
 // What the person may do here.
 
 import { RequestError, request } from './api'
-import type { Role } from './session'
+import type { Access, Role } from './generated/http'
 import { isOnlyInTab, keepToken, tokensFor, useToken } from './tokens'
-
-/** The answer of `GET /access`. */
-export interface Access {
-  role: Role
-  /** The name in the token. */
-  name: string | null
-  /** End of the right, Unix seconds. */
-  expires: number | null
-  /** True if this person may make links here. */
-  links: boolean
-  /** The id of this person, if they are a member. */
-  member?: string
-  /** True if the service has members, and this person may see them. */
-  team?: boolean
-}
 
 /** A service without rights lets everybody do everything. */
 const EVERYTHING: Access = { role: 'admin', name: null, expires: null, links: false }

@@ -1,51 +1,12 @@
 // Requests to the document service.
 
 import { ROOT } from './address'
+import { SILENCE_S_MAX } from './generated/constants'
+import type { ProblemDetails } from './generated/http'
 import { messages } from './messages'
-import { SILENCE_S_MAX } from './reach'
-import type { Role } from './session'
 import { SESSION, tokenFor } from './tokens'
 
-/** What the service says of a document. */
-export interface DocumentInfo {
-  id: string
-  kind: 'text' | 'sheet'
-  title: string
-  workspace: string
-  /** Unix milliseconds. */
-  created: number
-  /** Unix milliseconds. */
-  modified: number
-  /** Such as `Projects/2026`. */
-  folder?: string
-  /** The name of the person who changed it last. */
-  changed_by?: string
-  sharing?: Sharing
-  /** True if the cluster cannot read it. */
-  damaged?: boolean
-}
-
-/** The owner of a document, and the roles of others. Members are named by their ids. */
-export interface Sharing {
-  owner: string
-  workspace: Role | null
-  people: Record<string, Role>
-}
-
-/** A document in the list of one person. */
-export interface Listed extends DocumentInfo {
-  role: Role
-  starred?: boolean
-  /** Some words around one that was searched. */
-  excerpt?: string
-}
-
-/** A person, link or program that has done something. */
-export interface Author {
-  id?: string
-  link?: string
-  name?: string
-}
+export type { Meta as DocumentInfo } from './generated/http'
 
 /** A failed request, with the reason as a sentence for the person. */
 export class RequestError extends Error {
@@ -172,7 +133,7 @@ async function exchange(address: string, options: RequestInit, wait: number, isP
 const json = async <T>({ status, content }: Answer): Promise<T> => (status === 204 ? null : JSON.parse(await content.text())) as T
 
 async function reason(answer: Answer): Promise<string> {
-  const { error } = await json<{ error?: string }>(answer).catch(() => ({ error: undefined }))
+  const { error } = await json<ProblemDetails>(answer).catch(() => ({ error: undefined }))
   switch (answer.status) {
     case 401:
       return messages.noToken

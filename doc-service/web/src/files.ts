@@ -2,48 +2,24 @@
 
 import { documentPath, LIST_PATH, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
+import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WORKBOOK_EXTENSIONS } from './generated/constants'
+import type { ImportedDocument, Losses, Preview, TextForm } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
 
-/** Endings of the names of files that can be opened. */
-const ENDINGS = '.md,.markdown,.txt,.html,.htm,.docx,.zip,.xlsx,.xlsm,.xls,.xlsb,.ods,.csv,.tsv,.tab'
-
-/** Most bytes of a folder of notes: `FILE_BYTES_MAX` of the service. */
-const FOLDER_BYTES_MAX = 32 * 2 ** 20
-
 /** The formats of the service in which documents are saved. */
 export type FileFormat = 'xlsx' | 'csv' | 'markdown' | 'html' | 'docx'
 
-/** Encodings to choose from. A guessed one is added. */
-const ENCODINGS = ['UTF-8', 'windows-1252', 'windows-1250', 'windows-1251', 'UTF-16LE', 'Shift_JIS', 'GBK']
-
-/** Number of lost parts of each kind, by the codes of `shared/files/src/losses.rs`. */
-export type Losses = Partial<Record<keyof typeof messages.files.parts, number>>
-
-/** How a text file is written. */
-interface TextForm {
-  encoding: string
-  separator: string
-  decimal: string
-}
-
-/** The first rows of a text file. */
-interface Preview {
-  form: TextForm
-  rows: string[][]
-}
-
-type Created = DocumentInfo & { not_kept: Losses; others?: DocumentInfo[] }
-
 /** Asks for a file, and makes a document from it. */
 export function openFile(): void {
-  const input = h('input', { type: 'file', accept: ENDINGS })
+  const input = h('input', { type: 'file', accept: IMPORT_EXTENSIONS.map(extension => `.${extension}`).join() })
   input.addEventListener('change', () => {
     const file = input.files?.[0]
     if (file === undefined) return
-    const isTable = /\.(csv|tsv|tab)$/i.test(file.name)
-    const isSheet = /^[^.]*$|\.(xls[xmb]?|ods)$/i.test(file.name)
+    const extension = /\.([^.]*)$/.exec(file.name)?.[1]?.toLowerCase() ?? ''
+    const isTable = DELIMITED_EXTENSIONS.includes(extension)
+    const isSheet = extension === '' || WORKBOOK_EXTENSIONS.includes(extension)
     void (isTable ? openText(file) : isSheet ? make(file, {}) : makeTexts(file.name, file)).catch(notOpened(file.name))
   })
   input.click()
@@ -57,7 +33,7 @@ export function openFolder(): void {
     const name = files[0]?.webkitRelativePath.split('/')[0]
     if (name === undefined) return
     const open = async (): Promise<void> => {
-      if (files.reduce((bytes, file) => bytes + file.size, 0) > FOLDER_BYTES_MAX) throw new Error(messages.files.folderTooLarge)
+      if (files.reduce((bytes, file) => bytes + file.size, 0) > FILE_BYTES_MAX) throw new Error(messages.files.folderTooLarge)
       await makeTexts(`${name}.zip`, await (await import('./zip')).zip(files), name)
     }
     void open().catch(notOpened(name))
@@ -69,8 +45,8 @@ const notOpened = (name: string) => (error: Error) => openDialog(messages.files.
 
 /** Makes texts from a file, and shows them. If something would be lost, the person decides first. */
 async function makeTexts(name: string, file: Blob, shownName = name): Promise<void> {
-  const send = async (lossless: boolean): Promise<Partial<Created>> => {
-    const made = await upload<Partial<Created>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
+  const send = async (lossless: boolean): Promise<Partial<ImportedDocument>> => {
+    const made = await upload<Partial<ImportedDocument>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
     if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
     return made
   }
@@ -82,7 +58,7 @@ async function makeTexts(name: string, file: Blob, shownName = name): Promise<vo
 /** Makes a document from a file, and shows it. Before that, the person reads what it does not keep. */
 async function make(file: File, form: Partial<TextForm>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
-  const { id, not_kept: losses } = await upload<Created>(`/files?${query.toString()}`, file)
+  const { id, not_kept: losses } = await upload<ImportedDocument>(`/files?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
   if (Object.keys(losses).length === 0) return await show()
   openDialog(messages.files.opened(file.name), notKept(losses), { label: messages.files.show, run: show })
@@ -187,8 +163,8 @@ function save(content: Blob, name: string): void {
 }
 
 function notKept(losses: Losses): HTMLElement[] {
-  const parts = Object.entries(losses) as Array<[keyof typeof messages.files.parts, number]>
-  const name = (part: keyof typeof messages.files.parts, count: number): string =>
+  const parts = Object.entries(losses) as Array<[keyof Losses, number]>
+  const name = (part: keyof Losses, count: number): string =>
     (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
   return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }

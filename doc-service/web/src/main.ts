@@ -9,6 +9,7 @@
 // - `address.ts`, `socket.ts`, `reach.ts`: where the service is, and connections to it that may go silent.
 // - `offline/`: the service worker, and copies for visits without a network. `database.ts`: unsaved edits.
 // - `ui/`: parts of the page that know no document, such as type-ahead.
+// - `generated/`: HTTP types and constants, generated from the Rust code.
 // - `messages/`: all user-visible text. Its translations are in `po/`.
 
 import { documentAt } from './address'

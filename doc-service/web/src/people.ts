@@ -1,7 +1,8 @@
 // The people in an open document, by their awareness states.
 
 import type { Awareness } from 'y-protocols/awareness'
-import { PALETTE, type Person, person } from './person'
+import { PALETTE } from './generated/constants'
+import { type Person, person } from './person'
 
 /** Another open window or page on the document. */
 export interface Peer {
@@ -16,7 +17,7 @@ export interface Peer {
  * Returns the person at this page and all others, each with a colour of their own.
  *
  * The default colour depends on the name, so two people may have the same one. Every window and page gives
- * out colours by this rule (`desktop-client/src/session/colors.rs`), so all show the same: the smallest
+ * out colours by this rule (`shared/document/src/people/colors.rs`), so all show the same: the smallest
  * client id keeps its colour, and the others get the next free one of the palette.
  */
 export function everybody(awareness: Awareness): { self: Person; peers: Peer[] } {
@@ -50,7 +51,7 @@ export function once(self: Person, peers: Peer[]): Person[] {
 
 function freeColor(wanted: string, taken: Set<string>, said: Set<string>): string {
   if (!taken.has(wanted)) return wanted
-  const start = Math.max(0, PALETTE.indexOf(wanted as (typeof PALETTE)[number]))
+  const start = Math.max(0, PALETTE.indexOf(wanted))
   const free = [...PALETTE.slice(start), ...PALETTE.slice(0, start)].filter(color => !taken.has(color))
   // Colours that nobody wants come first, so that nobody else has to change.
   return free.find(color => !said.has(color)) ?? free[0] ?? wanted

@@ -1,5 +1,6 @@
 // The person at this page, and others: name and colour, as in the desktop window.
 
+import { NAME_CHARS_MAX, PALETTE } from './generated/constants'
 import { messages } from './messages'
 import { keep, recall } from './storage'
 
@@ -9,22 +10,6 @@ export interface Person {
   /** `#rrggbb`. White letters are readable on it. */
   color: string
 }
-
-/** The colours of people: the same as in `desktop-client/src/session/person.rs`. */
-export const PALETTE = [
-  '#5e6c84',
-  '#26a269',
-  '#c64600',
-  '#a51d2d',
-  '#813d9c',
-  '#865e3c',
-  '#007c8a',
-  '#9a1a6b',
-  '#5a6b00',
-] as const
-
-/** Longest name that is shown, characters. */
-export const NAME_CHARS_MAX = 64
 
 const STORE = 'name'
 

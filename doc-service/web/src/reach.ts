@@ -1,9 +1,7 @@
 // Waiting for a service that does not answer.
 
 import { LIST_PATH } from './address'
-
-/** Time without a sign of the service after which a connection counts as lost. */
-export const SILENCE_S_MAX = 5
+import { SILENCE_S_MAX } from './generated/constants'
 
 /** Time between two questions if the service is there. */
 const ASK_EVERY_MS = 1_000

@@ -1,12 +1,9 @@
 // The session: who is at this page, what they may do with the document, and what the page shows of its state.
 
-import type { Access } from './access'
+import type { Access, Role } from './generated/http'
 import { messages } from './messages'
 import { keepOwnName, ownName, type Person, person } from './person'
 import { SESSION, tokenFor } from './tokens'
-
-/** What a person may do. */
-export type Role = 'read' | 'comment' | 'write' | 'admin'
 
 /** Returns true if a role may change documents. */
 export const mayWrite = (role: Role): boolean => role === 'write' || role === 'admin'

@@ -3,7 +3,8 @@
 // The service sends a frame every two seconds at least, and long messages in parts. So a slow line is not taken
 // for a silent one: see `shared/src/protocol/pulse.rs`.
 
-import { reachable, SILENCE_S_MAX } from './reach'
+import { SILENCE_S_MAX } from './generated/constants'
+import { reachable } from './reach'
 
 /** First byte of a part of a message. A part without further bytes is a pulse. */
 const PART = 127

@@ -3,11 +3,14 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { cycleAbsolute, referencesOf } from '../src/sheet/formula/references'
+import navigation from '../../../shared/sheet/src/grid/navigation.tsv'
 import { Axis } from '../src/sheet/grid/axis'
 import { rounded } from '../src/sheet/grid/cell'
+import { moved, TabRun } from '../src/sheet/grid/keys'
+import { type Merge, Merges } from '../src/sheet/grid/merges'
 import { Model } from '../src/sheet/model'
-import { cellName, cellNamed, rangeName } from '../src/sheet/names'
+import { cellName, cellNamed, columnName, rangeName } from '../src/sheet/names'
+import { rows } from './cases'
 
 /** A model that shows rows 10 and 11. A10 has a formula. */
 function shown(): Model {
@@ -18,16 +21,7 @@ function shown(): Model {
   return model
 }
 
-test('addresses and positions turn into each other', () => {
-  assert.deepEqual(['A1', 'z9', '$AA$10', 'XFD1048576', 'A0', '1A'].map(cellNamed), [
-    [0, 0],
-    [8, 25],
-    [9, 26],
-    [1048575, 16383],
-    null,
-    null,
-  ])
-  assert.equal(cellName([1048575, 16383]), 'XFD1048576')
+test('a range is named from its top left corner', () => {
   assert.equal(
     rangeName([
       [4, 0],
@@ -76,25 +70,6 @@ test('the content of a cell is never guessed from what it shows', () => {
   assert.equal(model.typed([{ do: 'undo' }]), null)
 })
 
-test('references in an open formula have one colour for the same cells', () => {
-  const formula = `=SUM(A1:B2,"C3",'Q 1'!D4,LOG10(a1:b2`
-  const found = referencesOf(formula, new Model()).map(({ start, end, color }) => [formula.slice(start, end), color])
-  assert.deepEqual(found, [
-    ['A1:B2', 0],
-    ["'Q 1'!D4", 1],
-    ['a1:b2', 0],
-  ])
-})
-
-test('F4 goes through the four kinds of reference', () => {
-  let formula = '=A1'
-  const cycle = (): string | undefined => {
-    formula = cycleAbsolute(formula, formula.length, new Model())?.[0] ?? ''
-    return formula
-  }
-  assert.deepEqual([cycle(), cycle(), cycle(), cycle()], ['=$A$1', '=A$1', '=$A1', '=A1'])
-})
-
 test('the selection stays with its cells when somebody inserts a row', () => {
   const model = shown()
   const selected = model.range()
@@ -106,3 +81,36 @@ test('a long number is rounded to its cell, but never to zero', () => {
   const shown = ['0.003333333333', '12515.041234', '0.000000012345', '1234567.25'].map(text => rounded(text, 8))
   assert.deepEqual(shown, ['0.003333', '12515.04', null, null])
 })
+
+test('Page Down counts only visible rows', () => {
+  const model = new Model()
+  model.rows = new Axis({ count: 500, usual: 20, runs: [[2, 100, 0]] })
+  assert.deepEqual(moved({ key: 'PageDown' } as KeyboardEvent, model, 10 * 20)?.active, [110, 0])
+})
+
+for (const row of rows(navigation)) {
+  const [merged, hidden, start, keys, expected] = row
+  test(`navigation: ${row.join(' ')}`, () => {
+    const [model, tabs] = [new Model(), new TabRun()]
+    const axis = (count: number, name: (index: number) => string): Axis =>
+      new Axis({
+        count,
+        usual: 20,
+        runs: Array.from({ length: count }, (_, index) => [index, 1, hidden.split(' ').includes(name(index)) ? 0 : 20]),
+      })
+    model.rows = axis(50, index => String(index + 1))
+    model.cols = axis(10, columnName)
+    if (merged !== '-') model.merges = new Merges(merged.split(' ').map(range => range.split(':').flatMap(cellNamed) as Merge))
+    model.select({ active: cellNamed(start)!, extent: cellNamed(start)! })
+    for (const chord of keys.split(' ')) {
+      const key = chord
+        .split('+')
+        .at(-1)!
+        .replace(/^(Up|Down|Left|Right)$/, 'Arrow$1')
+      const event = { key, shiftKey: chord.includes('Shift+'), ctrlKey: chord.includes('Ctrl+') } as KeyboardEvent
+      model.select(tabs.after(key, model.selection.active, moved(event, model, 0)!))
+    }
+    const { top, left, bottom, right } = model.selected()
+    assert.equal(`${cellName(model.selection.active)} ${cellName([top, left])}:${cellName([bottom, right])}`, expected)
+  })
+}

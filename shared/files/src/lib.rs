@@ -29,6 +29,7 @@
 //! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
 //!   `kept_values`: cells whose formulas cannot be computed.
 //! - [`text`]: reads csv and tsv, and guesses how they are written.
+//! - [`extensions`]: the file extensions that can be imported.
 //!
 //! [`ImportedWorkbook`](rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook) is the form between a
 //! document and all of these.
@@ -41,6 +42,7 @@ mod date_time;
 mod element;
 mod error;
 pub mod export;
+pub mod extensions;
 pub mod import;
 mod kept_values;
 pub mod losses;

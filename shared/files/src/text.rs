@@ -18,6 +18,10 @@ use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use super::FileError;
 use super::losses::{Losses, Lost};
 
+/// The encodings that the import dialog offers, in addition to the detected one.
+pub const ENCODINGS: [&str; 7] =
+    ["UTF-8", "windows-1252", "windows-1250", "windows-1251", "UTF-16LE", "Shift_JIS", "GBK"];
+
 /// Separators, those first that seldom stand in texts and numbers.
 const SEPARATORS: [char; 4] = ['\t', ';', '|', ','];
 

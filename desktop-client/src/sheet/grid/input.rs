@@ -5,12 +5,12 @@ use relm4::gtk::gdk::{Key, ModifierType};
 use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
-use rustidocs_sheet::Axis;
+use rustidocs_sheet::{Axis, CellRange};
 
 use super::hit::{Part, part_at};
 use super::model::{Model, ROW_HEIGHT};
 use super::{DimensionEvent, Grid, GridEvent, marks};
-use crate::sheet::selection::{Direction, Position, Selection, Step};
+use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
 use crate::ui::keys::types;
 
@@ -495,21 +495,22 @@ fn page(grid: &Grid, extend: bool, way: f64) -> usize {
 
 /// The selection after a key. `None` if the key does not move it.
 fn moved(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection> {
-    if key == Key::Home && control {
-        let home = Position::default();
-        return Some(match shift {
-            true => Selection { extent: home, ..grid.read(|model| model.selection) },
-            false => Selection::cell(home),
-        });
+    if key == Key::Home {
+        return Some(grid.read(|model| {
+            let Selection { active, extent } = model.selection;
+            let from = if shift { extent } else { active };
+            let row = if control { model.rows.line_at(0.0).unwrap_or(0) } else { from.row };
+            let home = Position { row, col: model.cols.line_at(0.0).unwrap_or(0) };
+            Selection { active: if shift { active } else { home }, extent: home }
+        }));
     }
-    let (direction, step, extend) = match key {
-        Key::Page_Up if !control => (Direction::Up, Step::Cells(page(grid, shift, -1.0)), shift),
-        Key::Page_Down if !control => (Direction::Down, Step::Cells(page(grid, shift, 1.0)), shift),
-        Key::Home => (Direction::Left, Step::End, shift),
-        key => (arrow(key)?, Step::Cells(1), shift),
+    let (direction, distance, extend) = match key {
+        Key::Page_Up if !control => (Direction::Up, page(grid, shift, -1.0), shift),
+        Key::Page_Down if !control => (Direction::Down, page(grid, shift, 1.0), shift),
+        key => (arrow(key)?, 1, shift),
     };
     Some(grid.read(|model| {
-        let moved = model.merges.moved(model.selection, direction, step, extend, model.size());
+        let moved = model.merges.moved(model.selection, direction, distance, extend, model.size());
         past_hidden(model, moved, direction, extend)
     }))
 }
@@ -518,11 +519,19 @@ fn moved(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection>
 pub(super) fn past_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
     let is_hidden = |selection: &Selection| {
         let at = if extend { selection.extent } else { selection.active };
-        model.rows.size(at.row) == 0.0 || model.cols.size(at.col) == 0.0
+        let cell = model.merges.at(at).unwrap_or(CellRange::cell(at));
+        match direction {
+            Direction::Up | Direction::Down => {
+                (cell.first_row..=cell.last_row).all(|row| model.rows.size(row) == 0.0)
+            }
+            Direction::Left | Direction::Right => {
+                (cell.first_col..=cell.last_col).all(|col| model.cols.size(col) == 0.0)
+            }
+        }
     };
     let mut next = moved;
     while is_hidden(&next) {
-        let further = next.moved(direction, Step::Cells(1), extend, model.size());
+        let further = next.moved(direction, 1, extend, model.size());
         if further == next {
             return model.selection;
         }

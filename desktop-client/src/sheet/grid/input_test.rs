@@ -67,32 +67,54 @@ fn keys_mean_what_they_mean_in_every_spreadsheet() {
             assert!(!pressed(&grid, key, modifiers), "{key:?} belongs to the window");
         }
         assert_eq!(*said.borrow(), []);
+        press(&grid, "Ctrl+a");
+        let all = Selection { active: Position::default(), extent: Position { row: 49, col: 9 } };
+        assert_eq!(grid.read(|model| model.selection), all);
     });
 }
 
 #[test]
-fn arrows_and_their_kin_move_the_selection() {
+fn navigation_matches_the_shared_cases() {
     on_display(|| {
-        let (grid, _) = grid();
-        let (none, control, shift) =
-            (ModifierType::empty(), ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK);
-        let at = |row, col| Position { row, col };
-        for (key, modifiers, active, extent) in [
-            (Key::Down, none, at(1, 0), at(1, 0)),
-            (Key::Right, shift, at(1, 0), at(1, 1)),
-            (Key::Tab, none, at(1, 1), at(1, 1)),
-            (Key::ISO_Left_Tab, shift, at(1, 0), at(1, 0)),
-            (Key::Return, none, at(2, 0), at(2, 0)),
-            (Key::Return, shift, at(1, 0), at(1, 0)),
-            (Key::Right, none, at(1, 1), at(1, 1)),
-            (Key::Home, shift, at(1, 1), at(1, 0)),
-            (Key::Home, control, at(0, 0), at(0, 0)),
-            (Key::a, control, at(0, 0), at(49, 9)),
-        ] {
-            assert!(pressed(&grid, key, modifiers), "{key:?}");
-            assert_eq!(grid.read(|model| model.selection), Selection { active, extent }, "{key:?}");
+        let cases = include_str!("../../../../shared/sheet/src/grid/navigation.tsv");
+        for line in cases.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            let [merged, hidden, start, keys, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
+                panic!("{line}")
+            };
+            let at = |name| Position::named(name).unwrap();
+            let axis = |count, name: fn(usize) -> String| {
+                let is_hidden = |index: &usize| hidden.split(' ').any(|it| it == name(*index));
+                Axis::new(count, ROW_HEIGHT, (0..count).filter(is_hidden).map(|index| (index, 0.0)))
+            };
+            let grid = Grid::default();
+            grid.update(|model| {
+                let ranges = merged.split(' ').filter_map(|range| range.split_once(':'));
+                model.merges =
+                    sheet::Merges::new(ranges.map(|(from, to)| CellRange::between(at(from), at(to))));
+                model.rows = axis(50, |row| (row + 1).to_string());
+                model.cols = axis(10, sheet::grid::address::column_name);
+                model.selection = Selection::cell(at(start));
+            });
+            keys.split(' ').for_each(|chord| press(&grid, chord));
+            let selection = grid.read(|model| model.selection);
+            let range = Selection::from(grid.read(|model| model.merges.around(selection.range())));
+            let [active, first, last] = [selection.active, range.active, range.extent].map(|at| at.name());
+            assert_eq!(format!("{active} {first}:{last}"), expected, "{line}");
         }
     });
+}
+
+/// Presses a key combination such as `Ctrl+Shift+Home`.
+fn press(grid: &Grid, chord: &str) {
+    let mut modifiers = ModifierType::empty();
+    modifiers.set(ModifierType::SHIFT_MASK, chord.contains("Shift+"));
+    modifiers.set(ModifierType::CONTROL_MASK, chord.contains("Ctrl+"));
+    let key = match chord.rsplit('+').next().unwrap() {
+        "Tab" if chord.contains("Shift+") => Key::ISO_Left_Tab,
+        "Enter" => Key::Return,
+        name => Key::from_name(name.replace("Page", "Page_")).unwrap(),
+    };
+    assert!(pressed(grid, key, modifiers), "{chord}");
 }
 
 #[test]

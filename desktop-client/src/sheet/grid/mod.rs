@@ -33,7 +33,7 @@ pub use marks::DimensionEvent;
 use model::ARROW_WIDTH;
 pub use model::{Align, Model, Number, Peer, Shown};
 
-use super::selection::{Direction, Position, Selection, Step};
+use super::selection::{Direction, Position, Selection};
 use super::tools::ToolEvent;
 
 /// Actions of the person in the grid.
@@ -153,7 +153,7 @@ impl Grid {
         let (moved, tabbed) = self.read(|model| {
             let from = model.selection.active;
             let began = model.tabbed.filter(|(_, at)| *at == from).map(|(col, _)| col);
-            let moved = model.merges.moved(model.selection, way, Step::Cells(1), false, model.size());
+            let moved = model.merges.moved(model.selection, way, 1, false, model.size());
             let moved = input::past_hidden(model, moved, way, false);
             match way {
                 Direction::Left | Direction::Right => {

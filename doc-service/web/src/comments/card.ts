@@ -1,12 +1,13 @@
 // One thread in the panel, and a command that the service has refused.
 
-import type { Author } from '../api'
+import type { Author, Comment, Role, Thread } from '../generated/http'
 import { messages } from '../messages'
-import { mayWrite, type Role } from '../session'
+import { mayWrite } from '../session'
 import { type Child, h } from '../ui/dom'
 import { menuButton } from '../ui/menu'
 import { atMinute } from '../ui/when'
-import { type Action, type Comment, type Place, quoteOf, type Thread } from './thread'
+import type { Action, Place } from './thread'
+import { quoteOf } from './thread'
 import type { Unsent } from './unsent'
 
 const words = messages.comments
@@ -87,9 +88,9 @@ function commentOf(thread: Thread, { id, author, time, text, mentions, may_delet
   )
 }
 
-function stateOf({ thread: { state, closed_by: by = {}, anchor }, place }: Card): string | false {
-  if (state !== 'open') return words.closed[state](nameOf(by))
-  if (place === undefined) return words.gone[anchor.cell === undefined ? 'text' : 'sheet']
+function stateOf({ thread: { state, closed_by: by, anchor }, place }: Card): string | false {
+  if (state !== 'open') return words.closed[state](nameOf(by ?? {}))
+  if (place === undefined) return words.gone['text' in anchor ? 'text' : 'sheet']
   return place.changed === true && words.changed
 }
 
@@ -102,6 +103,6 @@ function decisions({ thread: { state, suggestion }, place, role }: Card): Array<
 
 /** A guest chooses their own name, which may be that of a member. */
 function nameOf({ name, link }: Author): string {
-  if (link === undefined) return name ?? messages.someone
-  return name === undefined ? messages.history.aLink : words.guest(name)
+  if (link == null) return name ?? messages.someone
+  return name == null ? messages.history.aLink : words.guest(name)
 }

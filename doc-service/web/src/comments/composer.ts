@@ -1,17 +1,19 @@
 // The place below the threads where the person writes a comment, a suggestion or a reply. Its text stays until it is
 // sent or cancelled.
 
+import type { CommentAnchor } from '../generated/http'
 import { messages } from '../messages'
 import { h, say } from '../ui/dom'
 import { menuButton } from '../ui/menu'
 import { row } from './card'
-import { type Action, type Anchor, quoteOf } from './thread'
+import type { Action } from './thread'
+import { quoteOf } from './thread'
 
 const words = messages.comments
 
 /** What the person is writing. A reply has the id of its thread. */
 export interface Draft {
-  anchor: Anchor
+  anchor: CommentAnchor
   suggests?: boolean
   thread?: string
 }

@@ -4,8 +4,9 @@
 // - `thread.ts`: the shapes. `threads.ts`: talks to the service. `unsent.ts`: commands that wait.
 // - `card.ts`: one thread. `composer.ts`: the place where the person writes.
 
-import type { Access } from '../access'
 import { type DocumentInfo, request } from '../api'
+import { COMMENT_CHARS_MAX } from '../generated/constants'
+import type { Access, MemberList, Thread } from '../generated/http'
 import { messages } from '../messages'
 import type { Session } from '../session'
 import { h, isMac, say, setAttribute } from '../ui/dom'
@@ -13,7 +14,8 @@ import { icon } from '../ui/icons'
 import { button, type Card, cardOf, type Handlers, refusedCard, row } from './card'
 import { Composer } from './composer'
 import { review } from './subject'
-import { type Action, COMMENT_CHARS_MAX, quoteOf, type Thread } from './thread'
+import type { Action } from './thread'
+import { quoteOf } from './thread'
 import { Threads } from './threads'
 import { discard, onlyInTab, push, put, threadOf, unsent, withUnsent } from './unsent'
 
@@ -133,7 +135,7 @@ export class Comments {
     this.draw()
     if (!opens || !this.rights.team) return
     // Without the list, a name can still be typed.
-    void request<{ members: Array<{ name: string; state: string }> }>('GET', '/members', { document: this.info.id }).then(
+    void request<MemberList>('GET', '/members', { document: this.info.id }).then(
       ({ members }) => this.composer.offer(members.filter(it => ['active', 'invited'].includes(it.state)).map(it => it.name)),
       () => {},
     )

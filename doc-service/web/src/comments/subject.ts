@@ -1,11 +1,12 @@
 // The meeting place of a text or sheet and the panel of its comments. Either may be loaded first.
 
-import type { Anchor, Place, Thread } from './thread'
+import type { CommentAnchor, Thread } from '../generated/http'
+import type { Place } from './thread'
 
 /** A text or a sheet, as comments need it. */
 export interface Subject {
   /** Makes the anchor of the selected words, or of the active cell. */
-  selected: () => Anchor | undefined
+  selected: () => CommentAnchor | undefined
   /** Marks these threads and no others. Returns the place of each, unless it is gone. */
   mark: (threads: Thread[]) => Array<Place | undefined>
   /** Returns the id of a marked thread at the caret or the active cell. */

@@ -1,10 +1,10 @@
 // The threads of the open document: asks for those of others, and sends the person's own commands.
 
 import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
+import type { Thread, ThreadList } from '../generated/http'
 import { canOpenOffline } from '../offline/copies'
 import type { Session } from '../session'
 import { keep, recall, THREADS } from '../storage'
-import type { Thread } from './thread'
 import { commentsPath, sendUnsent, threadOf } from './unsent'
 
 /** Time between two questions for the comments of others, as in the window. */
@@ -74,13 +74,13 @@ export class Threads {
     const { id, kind } = this.info
     // A text finds its words itself. A sheet knows only the cells that it shows.
     const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, known: this.revision })
-    const { revision, threads } = await request<{ revision: string; threads?: Thread[] }>('GET', `${commentsPath(id)}?${query}`, {
+    const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
       document: id,
       wait: kind === 'sheet' ? WAIT_MS.work : WAIT_MS.read,
       isPoll: true,
     })
     this.revision = revision
-    if (threads === undefined) return
+    if (threads == null) return
     this.saved = threads
     this.changed()
     if (!canOpenOffline) return

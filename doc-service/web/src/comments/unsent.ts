@@ -3,9 +3,10 @@
 
 import { documentPath } from '../address'
 import { isAway, type RequestError, request } from '../api'
+import type { ChangedThread, Thread } from '../generated/http'
 import { randomId } from '../random'
 import { keep, recallAll } from '../storage'
-import type { Action, Thread } from './thread'
+import type { Action } from './thread'
 
 /** Most commands that wait for one document. */
 const UNSENT_MAX = 500
@@ -57,9 +58,9 @@ export async function sendUnsent(done: (sent: Unsent, saved?: { thread: Thread |
   for (const next of unsent().filter(it => it.refusal === undefined)) {
     const { document, command: body } = next
     try {
-      const saved = await request<{ thread: Thread | null }>('POST', commentsPath(document), { body, document, isPoll: true })
+      const saved = await request<ChangedThread>('POST', commentsPath(document), { body, document, isPoll: true })
       discard(next)
-      done(next, saved)
+      done(next, { thread: saved.thread ?? null })
     } catch (error) {
       if (isAway(error) || (error as RequestError).status === 408) return
       put({ ...next, refusal: (error as Error).message })

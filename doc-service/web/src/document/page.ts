@@ -1,12 +1,13 @@
 // The page of a document: its title, the people in it, and the text or sheet between header and status line.
 
-import { type Access, access } from '../access'
+import { access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isAway, type RequestError, request } from '../api'
+import type { Access, Role } from '../generated/http'
 import { messages } from '../messages'
 import { forgetAfterRefusal, OpenCopy, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
-import { mayWrite, type Role, type Session, session } from '../session'
+import { mayWrite, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
 import { HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { signInOffer } from '../team/account'

@@ -1,8 +1,9 @@
 // The people in the document: discs in the header, and all names in a dialog, where this person can change
 // their own.
 
+import { NAME_CHARS_MAX } from '../generated/constants'
 import { messages } from '../messages'
-import { NAME_CHARS_MAX, type Person } from '../person'
+import type { Person } from '../person'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { disc, showDiscs } from '../ui/discs'

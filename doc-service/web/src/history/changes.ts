@@ -1,38 +1,16 @@
 // Draws the changes that the service has found, in the colours of their authors.
 
-import type { Author } from '../api'
+import type { Author, Changes, Run, SheetChanges } from '../generated/http'
 import { messages } from '../messages'
 import { type Child, h } from '../ui/dom'
 
-/** A piece of a text, or the content of a cell. `author` is a place in `Changes.authors`. */
-interface Run {
-  text: string
-  change: 'kept' | 'added' | 'removed'
-  author?: number
-}
-
-interface Sheet {
-  name: string
-  columns: string[]
-  rows: { name: string; cells: Run[][] }[]
-  omitted: number
-}
-
-/** The answer of `GET …/changes`. */
-export interface Changes {
-  authors: { author: Author; color: string }[]
-  runs: Run[]
-  sheets: Sheet[]
-}
-
 /** Returns the name under which an author is shown. */
-export const nameOf = ({ name, link }: Author): string =>
-  name === undefined ? (link === undefined ? messages.someone : messages.history.aLink) : name
+export const nameOf = ({ name, link }: Author): string => name ?? (link == null ? messages.someone : messages.history.aLink)
 
 /** Returns the text, or the tables of the sheets. */
 export function drawChanges({ authors, runs, sheets }: Changes): Child[] {
   const draw = ({ text, change, author }: Run): Child => {
-    const by = author === undefined ? undefined : authors[author]
+    const by = author == null ? undefined : authors[author]
     if (change === 'kept' && by === undefined) return text
     const element = h(
       ({ kept: 'mark', added: 'ins', removed: 'del' } as const)[change],
@@ -42,7 +20,7 @@ export function drawChanges({ authors, runs, sheets }: Changes): Child[] {
     element.style.setProperty('--person', by?.color ?? 'gray')
     return element
   }
-  const table = ({ name, columns, rows, omitted }: Sheet): HTMLElement =>
+  const table = ({ name, columns, rows, omitted }: SheetChanges): HTMLElement =>
     h(
       'table',
       {},

@@ -1,24 +1,16 @@
 // The versions of a document: look at them, name one, restore one, and take back the edits of one author.
 
 import { documentPath } from '../address'
-import { type Author, type DocumentInfo, request, WAIT_MS } from '../api'
+import { type DocumentInfo, request, WAIT_MS } from '../api'
+import type { Author, Changes, Restored, Version, VersionList } from '../generated/http'
 import { messages } from '../messages'
 import { askForText, openDialog } from '../ui/dialog'
 import { fill, h, setAttribute } from '../ui/dom'
 import { Attempts } from '../ui/panel'
 import { atMinute } from '../ui/when'
-import { type Changes, drawChanges, nameOf } from './changes'
+import { drawChanges, nameOf } from './changes'
 
 const words = messages.history
-
-interface Version {
-  id: string
-  /** Unix milliseconds. */
-  time: number
-  reason: keyof typeof words.reasons
-  name?: string
-  authors: Author[]
-}
 
 /** The id of the content as it is now. */
 const CURRENT = 'current'
@@ -83,7 +75,7 @@ class History {
   private async readOlder(): Promise<void> {
     const last = this.versions.at(-1)
     const query = last === undefined ? '' : `?before=${last.id}`
-    const { versions, more } = await this.request<{ versions: Version[]; more: boolean }>('GET', `versions${query}`)
+    const { versions, more } = await this.request<VersionList>('GET', `versions${query}`)
     if (last !== this.versions.at(-1)) return
     this.versions.push(...versions)
     this.hasOlder = more
@@ -164,7 +156,7 @@ class History {
 
   /** Restores or takes back, and offers to undo that. */
   private async goBack(part: string, body?: unknown): Promise<void> {
-    const { undo } = await this.request<{ undo?: string }>('POST', part, body)
+    const { undo } = await this.request<Restored>('POST', part, body)
     this.done.hidden = false
     if (undo === undefined) fill(this.done, words.nothingChanged)
     else

@@ -1,6 +1,7 @@
 // Deleted documents: restore them, or delete them for ever.
 
-import { type Author, request, WAIT_MS } from '../api'
+import { request, WAIT_MS } from '../api'
+import type { Trashed, TrashList } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -10,20 +11,12 @@ import { nameOf } from './changes'
 
 const words = messages.trash
 
-interface Trashed {
-  id: string
-  title: string
-  /** Unix milliseconds. */
-  deleted: number
-  by: Author
-}
-
 /** Opens the dialog. `restored` is called when a document is back. */
 export function openTrash(restored: () => Promise<void>): void {
   const attempts = new Attempts()
   const list = h('ul', { class: 'entries', 'aria-label': words.title })
   const read = async (): Promise<void> => {
-    const { documents } = await request<{ documents: Trashed[] }>('GET', '/trash', { wait: WAIT_MS.work })
+    const { documents } = await request<TrashList>('GET', '/trash', { wait: WAIT_MS.work })
     fill(list, ...documents.map(row), documents.length === 0 && h('li', { class: 'quiet' }, words.empty))
   }
   const row = ({ id, title, deleted, by }: Trashed, at: number, all: Trashed[]): HTMLElement => {

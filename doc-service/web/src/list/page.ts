@@ -1,17 +1,18 @@
 // The list of documents: search, views, folders, and the ways to the trash and the team.
 
-import { type Access, access } from '../access'
+import { access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, isAway, type Listed, type RequestError, request, WAIT_MS } from '../api'
+import { type DocumentInfo, isAway, type RequestError, request, WAIT_MS } from '../api'
 import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
 import { create } from '../document/actions'
 import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
+import type { Access, DocumentList, Listed, Role } from '../generated/http'
 import { messages } from '../messages'
 import { copiedIds, forgetBarred, forgetCopy, keepCopy, LIST, recallCopy } from '../offline/copies'
 import { reachable } from '../reach'
-import { mayWrite, type Role } from '../session'
+import { mayWrite } from '../session'
 import { HAS_EDITS, HAS_SHEET_EDITS, keep, recall } from '../storage'
 import { accountItems, signInOffer } from '../team/account'
 import { invitedTo, tokenFor, useToken } from '../tokens'
@@ -198,7 +199,7 @@ class List {
     }
     const members: MenuItem = {
       label: team.members,
-      run: async () => (await import('../team/members')).openMembers(rights.member),
+      run: async () => (await import('../team/members')).openMembers(rights.member ?? undefined),
     }
     const audit: MenuItem = { label: team.audit, run: async () => (await import('../team/members')).openAudit() }
     const cluster: MenuItem = { label: team.cluster.title, run: async () => (await import('../team/cluster')).openCluster() }
@@ -240,7 +241,7 @@ class List {
     const options = query === '' ? {} : { wait: WAIT_MS.work }
     for (let page = 0; page < this.pages && !listing.isWhole; page++) {
       const path = `/documents?limit=${PAGE}&offset=${page * PAGE}${query}`
-      const { documents } = await request<{ documents: Listed[] }>('GET', path, options)
+      const { documents } = await request<DocumentList>('GET', path, options)
       listing.documents.push(...documents)
       listing.isWhole = documents.length < PAGE
     }

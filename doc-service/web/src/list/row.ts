@@ -1,8 +1,9 @@
 // One document in the list.
 
 import { documentPath, pagePath } from '../address'
-import { type Listed, request } from '../api'
+import { request } from '../api'
 import { askToDelete, changes, copying, downloads, rename } from '../document/actions'
+import type { Listed } from '../generated/http'
 import { messages } from '../messages'
 import { mayWrite } from '../session'
 import { askForText, openDialog } from '../ui/dialog'

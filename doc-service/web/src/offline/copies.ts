@@ -1,9 +1,10 @@
 // Copies of the list and of the documents that were open last, for visits without a network. They are a comfort:
 // if the browser refuses to keep them, nothing else changes. Unsaved edits are in the journals, not here.
 
-import { type Access, access, isRefusal } from '../access'
+import { access, isRefusal } from '../access'
 import { documentPath, ROOT } from '../address'
 import { type DocumentInfo, RequestError, request } from '../api'
+import type { Access } from '../generated/http'
 import { keep, STORAGE_NAME, THREADS } from '../storage'
 import { tokenFor, tokensFor } from '../tokens'
 

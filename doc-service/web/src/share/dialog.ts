@@ -1,10 +1,9 @@
 // Sharing a document: its address, or links with a right and an end, and the list of those links.
 
-import type { Access } from '../access'
 import { inPath, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
+import type { Access, Link, LinkList, MadeLink } from '../generated/http'
 import { messages } from '../messages'
-import type { Role } from '../session'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -13,23 +12,12 @@ import { Attempts, entry } from '../ui/panel'
 import { onDay } from '../ui/when'
 import { peopleList } from './people'
 
-/** A link that somebody made. */
-interface SharedLink {
-  id: string
-  role: Role
-  name: string | null
-  /** Unix seconds. */
-  created: number
-  /** Unix seconds. */
-  expires: number | null
-}
-
 /** Opens the dialog. */
 export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = messages.shareTitle(info.title)
   if (access.links) {
     const attempts = new Attempts()
-    const people = access.team === true && peopleList(info.id, access.member, attempts)
+    const people = access.team === true && peopleList(info.id, access.member ?? undefined, attempts)
     openDialog(title, [people, attempts.error, new Links(info).element])
     return
   }
@@ -85,7 +73,7 @@ class Links {
 
   private async make(): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
-    const link = await request<SharedLink & { address: string }>('POST', this.path, { body, document: this.info.id })
+    const link = await request<MadeLink>('POST', this.path, { body, document: this.info.id })
     fill(
       this.made,
       copyField(messages.address, location.origin + ROOT + link.address),
@@ -95,17 +83,17 @@ class Links {
   }
 
   private async read(): Promise<void> {
-    const { links } = await request<{ links: SharedLink[] }>('GET', this.path, { document: this.info.id })
+    const { links } = await request<LinkList>('GET', this.path, { document: this.info.id })
     fill(this.list, ...links.map(link => this.row(link)))
   }
 
-  private row(link: SharedLink): HTMLElement {
+  private row(link: Link): HTMLElement {
     const name = link.name ?? messages.anybody
     const revoke = async (): Promise<void> => {
-      await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id)}`, { document: this.info.id })
+      await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id!)}`, { document: this.info.id })
       await this.read()
     }
-    const end = link.expires === null ? messages.ends[''] : messages.until(onDay(link.expires * 1_000))
+    const end = link.expires == null ? messages.ends[''] : messages.until(onDay(link.expires * 1_000))
     return entry(
       name,
       `${messages.roles[link.role]} · ${end}`,

@@ -1,9 +1,9 @@
 // The members who have access to a document.
 
 import { documentPath } from '../address'
-import { type DocumentInfo, request, type Sharing } from '../api'
+import { type DocumentInfo, request } from '../api'
+import type { Role, Sharing } from '../generated/http'
 import { messages } from '../messages'
-import type { Role } from '../session'
 import { readMembers } from '../team/members'
 import { fill, h } from '../ui/dom'
 import { type Attempts, entry } from '../ui/panel'
@@ -22,9 +22,10 @@ const RIGHTS: [Right, string][] = [
 export function peopleList(document: string, self: string | undefined, attempts: Attempts): HTMLElement {
   const list = h('ul', { class: 'entries', 'aria-label': words.members })
   // Somebody else may have changed it while the dialog was open.
-  const current = async (): Promise<Sharing | undefined> => {
+  const current = async (): Promise<Required<Sharing> | undefined> => {
     const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
-    return sharing ?? (self === undefined ? undefined : { owner: self, workspace: 'write', people: {} })
+    if (sharing) return { workspace: null, people: {}, ...sharing }
+    return self === undefined ? undefined : { owner: self, workspace: 'write', people: {} }
   }
   const give =
     (member: string | null) =>

@@ -1,5 +1,6 @@
 // What the page knows of a sheet: the visible cells, the sizes of lines, the selection.
 
+import { SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
 import { Axis } from './grid/axis'
 import { Merges } from './grid/merges'
 import { type Group, placed } from './grid/outline'
@@ -28,9 +29,6 @@ export interface Preview {
 
 const NO_VIEW: View = { sheet: '', row: 0, col: 0, rows: [], cols: [], cells: [] }
 
-/** Columns of a sheet. A cell's key is its row times this, plus its column. */
-const COLS = 1 << 14
-
 /** Commands that leave the content of all cells as it is. */
 const KEEPING = new Set<Command['do']>(['bold', 'italic', 'underline', 'strike', 'resize', 'note', 'change_chart'])
 
@@ -48,8 +46,8 @@ export function rectangle({ active, extent }: Selection): Rectangle {
 export class Model {
   tabs: Tab[] = []
   view = NO_VIEW
-  rows = new Axis({ count: 1 << 20, usual: 26, runs: [] })
-  cols = new Axis({ count: COLS, usual: 124, runs: [] })
+  rows = new Axis({ count: SHEET_ROWS_MAX, usual: 26, runs: [] })
+  cols = new Axis({ count: SHEET_COLS_MAX, usual: 124, runs: [] })
   used: At = [0, 0]
   /** Names the order of all rows, columns and sheets. */
   layout: number | undefined
@@ -74,6 +72,7 @@ export class Model {
   preview: Preview = {}
   /** What the service last said about the active cell. */
   private content: Update['content']
+  /** Keyed by `row * SHEET_COLS_MAX + column`. */
   private cells = new Map<number, ShownCell>()
 
   /** Takes the news about cells, lines and people. */
@@ -106,14 +105,14 @@ export class Model {
 
   /** Shows a cell until the service says what it shows. */
   put(cell: ShownCell): void {
-    const key = cell.at[0] * COLS + cell.at[1]
+    const key = cell.at[0] * SHEET_COLS_MAX + cell.at[1]
     if ([cell.text, cell.typed, cell.long, cell.fill, cell.borders].every(part => part === undefined)) this.cells.delete(key)
     else this.cells.set(key, cell)
   }
 
   /** What a visible cell shows. */
   cell(row: number, col: number): ShownCell | undefined {
-    return this.cells.get(row * COLS + col)
+    return this.cells.get(row * SHEET_COLS_MAX + col)
   }
 
   /** Selects cells. The service has not told about them yet. */

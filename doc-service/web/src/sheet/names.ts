@@ -1,5 +1,6 @@
 // Addresses of cells as spreadsheets show them.
 
+import { SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
 import type { At } from './sync/requests'
 
 /** The letters of a column: 0 is A, 26 is AA. */
@@ -23,8 +24,15 @@ export function rangeName([one, other]: [At, At]): string {
 
 /** The cell with this address, or `null`. */
 export function cellNamed(name: string): At | null {
-  const parts = /^\s*\$?([a-z]{1,3})\$?([1-9]\d{0,6})\s*$/i.exec(name)
+  const parts = /^\s*\$?([a-z]{1,3})\$?0*([1-9]\d*)\s*$/i.exec(name)
   if (parts === null) return null
   const col = [...parts[1]!.toUpperCase()].reduce((sum, letter) => sum * 26 + letter.charCodeAt(0) - 64, 0) - 1
-  return [Number(parts[2]) - 1, col]
+  const row = Number(parts[2]) - 1
+  return row < SHEET_ROWS_MAX && col < SHEET_COLS_MAX ? [row, col] : null
+}
+
+/** The prefix of a reference to another sheet, quoted if necessary: `Sheet2!` or `'Q1'!`. */
+export function sheetPrefix(name: string): string {
+  const isPlain = /^(?!true$|false$)[\p{Alphabetic}_][\p{Alphabetic}\p{N}_]*$/iu.test(name) && cellNamed(name) === null
+  return isPlain ? `${name}!` : `'${name.replaceAll("'", "''")}'!`
 }

@@ -2,6 +2,7 @@
 
 import type { DocumentInfo } from '../api'
 import { review } from '../comments/subject'
+import { CHART_SERIES_MAX } from '../generated/constants'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
 import { onlyRead, type Session } from '../session'
@@ -16,7 +17,7 @@ import { nameBox } from './data/name-box'
 import { openRules } from './data/rules'
 import { Tables } from './data/tables'
 import { Editor, type Step, type Target } from './formula/editor'
-import { cycleAbsolute, References } from './formula/references'
+import { References } from './formula/references'
 import { Grid, selectedLines, wholeLines } from './grid/grid'
 import { jump, moved, next, TabRun } from './grid/keys'
 import { follow } from './grid/pointer'
@@ -41,7 +42,7 @@ import { type DataTool, Tools } from './tools/tools'
 const MARGIN = { rows: 40, cols: 8 }
 
 /** Most ranges that are selected beside the last one. */
-const RANGES_MAX = 30
+const RANGES_MAX = CHART_SERIES_MAX
 
 /** An open sheet. */
 export class SheetPage {
@@ -138,7 +139,6 @@ export class SheetPage {
       needsContent: () => this.withContent(),
       resized: () => this.placeEditor(),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
-      cycleAbsolute: (text, caret) => cycleAbsolute(text, caret, this.model),
     })
     this.editor.help.names = () => this.model.names
     this.grid = new Grid(this.model, document.title, () => {
@@ -537,7 +537,7 @@ export class SheetPage {
     if (isHome && step === null) return
     this.show(sheet, () => {
       const to = step === null ? from : next(this.model, from, step)
-      this.select(this.tabRun.after(key, from, { active: to, extent: to }), true)
+      this.select(this.tabRun.after(key, from, this.model.shown({ active: to, extent: to })), true)
     })
   }
 
@@ -738,7 +738,8 @@ export class SheetPage {
     const control = event.ctrlKey || event.metaKey
     const way = jump(event)
     const seen = this.grid.visible()
-    const to = (): Selection | null => (altKey ? null : moved(event, this.model, Math.max(1, seen.bottom - seen.top - 1)))
+    const page = this.model.rows.offset(seen.bottom) - this.model.rows.offset(seen.top + 1)
+    const to = (): Selection | null => (altKey ? null : moved(event, this.model, page))
     const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
     if (way !== null) this.ask({ do: 'jump', way, extend: shiftKey })
     // The last edit may have moved the end.

@@ -1,10 +1,10 @@
 // Signing in and out.
 
-import type { Access } from '../access'
 import { LIST_PATH, ROOT } from '../address'
 import { type RequestError, request } from '../api'
 import { discard, unsent } from '../comments/unsent'
 import { forgetEdits, hasEdits } from '../database'
+import type { Access, Issued, SignInWays } from '../generated/http'
 import { messages } from '../messages'
 import { forgetCopies } from '../offline/copies'
 import { forgetTokens } from '../tokens'
@@ -46,7 +46,7 @@ export function showInvitation(invitation: string): void {
 export function signInOffer(): HTMLElement {
   const place = h('div')
   const onclick = (): void => location.assign(`${ROOT}/oidc?next=${encodeURIComponent(location.pathname.slice(ROOT.length))}`)
-  void request<{ oidc: boolean }>('GET', '/session', { token: null }).then(
+  void request<SignInWays>('GET', '/session', { token: null }).then(
     ({ oidc }) => fill(place, oidc && h('button', { type: 'button', class: 'primary', onclick }, words.signIn)),
     // The page has told already that the service is away.
     () => {},
@@ -60,14 +60,14 @@ export async function invitationFor(member: string): Promise<HTMLElement[]> {
 }
 
 /** Returns what shows a new invitation, or the token of a program. */
-export const showPass = ({ address, token = '' }: { address?: string; token?: string }): HTMLElement[] =>
-  address === undefined
-    ? [copyField(words.token, token), h('p', { class: 'hint' }, words.tokenHint)]
+export const showPass = ({ address, token }: Issued): HTMLElement[] =>
+  address == null
+    ? [copyField(words.token, token ?? ''), h('p', { class: 'hint' }, words.tokenHint)]
     : [copyField(words.invitation, location.origin + ROOT + address), h('p', { class: 'hint' }, words.invitationHint)]
 
 /** Returns the entries of a menu that are about the person's own account. */
 export function accountItems({ member, name }: Access): MenuItem[] {
-  if (member === undefined) return []
+  if (member == null) return []
   const rename = async (name: string): Promise<void> => {
     await request('PATCH', `/members/${member}`, { body: { name } })
     location.reload()

@@ -1,6 +1,7 @@
 // The machines that keep the documents. This dialog is for administrators.
 
 import { request } from '../api'
+import type { ClusterReport, Machine } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
@@ -9,23 +10,8 @@ import { atMinute } from '../ui/when'
 
 const words = messages.team.cluster
 
-interface Machine {
-  name: string
-  is_up: boolean
-  slots: number
-  replicas: { of: string; lag_bytes: number | null }[]
-}
-
-interface Report {
-  machines: Machine[]
-  /** The reason why the death of a machine would stop the work. */
-  risk: string | null
-  /** Unix milliseconds. */
-  last_backup: number | null
-}
-
 function row({ name, is_up, slots, replicas }: Machine): HTMLElement {
-  const copies = replicas.map(({ of, lag_bytes }) => words.copy(of, lag_bytes))
+  const copies = replicas.map(({ of, lag_bytes }) => words.copy(of, lag_bytes ?? null))
   return entry(name, [words.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? words.up : words.down))
 }
 
@@ -34,8 +20,8 @@ export function openCluster(): void {
   const attempts = new Attempts()
   const [state, list] = [h('div', { role: 'status' }), h('ul', { class: 'entries', 'aria-label': words.machines })]
   const read = async (): Promise<void> => {
-    const { machines, risk, last_backup } = await request<Report>('GET', '/cluster')
-    const backup = last_backup === null ? words.noBackup : words.backup(atMinute(last_backup))
+    const { machines, risk, last_backup } = await request<ClusterReport>('GET', '/cluster')
+    const backup = last_backup == null ? words.noBackup : words.backup(atMinute(last_backup))
     fill(state, h('p', {}, `${risk ?? words.safe} ${backup}`))
     fill(list, ...machines.map(row))
   }

@@ -1,9 +1,9 @@
 // The members of the team, and the audit log. Both dialogs are for administrators.
 
-import { type Author, request } from '../api'
+import { request } from '../api'
+import type { AuditList, Member, MemberList, Role } from '../generated/http'
 import { nameOf } from '../history/changes'
 import { messages } from '../messages'
-import type { Role } from '../session'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { Attempts, entry } from '../ui/panel'
@@ -12,30 +12,10 @@ import { invitationFor, showPass } from './account'
 
 const words = messages.team
 
-/** A person or a program of the team. */
-export interface Member {
-  id: string
-  name: string
-  email?: string
-  role: Role
-  state: keyof typeof words.states
-}
-
-interface AuditEntry {
-  id: string
-  /** Unix milliseconds. */
-  time: number
-  action: keyof typeof words.actions
-  by: Author
-  from: string
-  document?: string
-  detail: string
-}
-
 const ROLES = Object.entries(words.roles) as [Role, string][]
 
 /** Reads all members, also the removed ones. */
-export const readMembers = async (): Promise<Member[]> => (await request<{ members: Member[] }>('GET', '/members')).members
+export const readMembers = async (): Promise<Member[]> => (await request<MemberList>('GET', '/members')).members
 
 /** Opens the list of members. `self` is the id of the person at this page. */
 export function openMembers(self?: string): void {
@@ -94,7 +74,7 @@ export function openAudit(): void {
   const list = h('ul', { class: 'entries', 'aria-label': words.audit })
   let query = ''
   const read = async (): Promise<void> => {
-    const { entries, more } = await request<{ entries: AuditEntry[]; more: boolean }>('GET', `/audit${query}`)
+    const { entries, more } = await request<AuditList>('GET', `/audit${query}`)
     for (const { id, time, action, by, from, document, detail } of entries) {
       list.append(
         entry(`${nameOf(by)} ${words.actions[action]}`, [atMinute(time), from, detail, document].filter(Boolean).join(' · ')),

@@ -8,7 +8,7 @@ import type { EditorState, Extension } from '@codemirror/state'
 import { EditorView } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import { request, WAIT_MS } from '../api'
-import type { Losses } from '../files'
+import type { Pasted } from '../generated/http'
 import { messages } from '../messages'
 import { Preview } from './preview'
 
@@ -17,12 +17,6 @@ const COPY = '<div data-rustidocs-copy'
 
 /** Longest selection that is copied as HTML too, in UTF-16 units. The page waits while that is made. */
 const COPY_LENGTH_MAX = 256 * 1024
-
-/** The answer of `POST /pastes/{id}`. */
-interface Pasted {
-  markdown: string | null
-  not_kept: Losses
-}
 
 /** The text that the clipboard serves. */
 export interface ClipboardHost {
@@ -49,7 +43,7 @@ export function clipboard(host: ClipboardHost): Extension {
     try {
       const options = { body: new Blob([html]), document: host.id, wait: WAIT_MS.work }
       const { markdown, not_kept: lost } = await request<Pasted>('POST', path, options)
-      if (markdown === null || view.state.readOnly || view.state.sliceDoc(place.from, place.to) !== plain) return
+      if (markdown == null || view.state.readOnly || view.state.sliceDoc(place.from, place.to) !== plain) return
       const { head } = view.state.selection.main
       const selection = head === place.to ? { selection: { anchor: place.from + markdown.length }, scrollIntoView: true } : {}
       host.endUndoStep()

@@ -5,7 +5,7 @@ import { Decoration, type DecorationSet, EditorView } from '@codemirror/view'
 import * as Y from 'yjs'
 import { locate, quotation, type Range } from '../comments/anchor'
 import { review } from '../comments/subject'
-import type { Thread } from '../comments/thread'
+import type { Thread } from '../generated/http'
 
 const setMarks = StateEffect.define<DecorationSet>()
 
@@ -35,19 +35,20 @@ export function offerForComments(view: EditorView, text: Y.Text, show: () => voi
       : null
     return place?.type === text ? place.index : undefined
   }
-  const find = ({ anchor: { text: anchor } }: Thread, whole: string): Range | undefined => {
-    if (anchor === undefined) return undefined
+  const find = (thread: Thread, whole: string): Range | undefined => {
+    if (!('text' in thread.anchor)) return undefined
+    const anchor = thread.anchor.text
     const [start, end] = [position(anchor.start), position(anchor.end)]
     return locate(whole, anchor, start === undefined || end === undefined ? undefined : [start, Math.max(start, end)])
   }
   const isQuoted = ({ anchor }: Thread, [from, to]: Range): boolean =>
-    to - from === anchor.text?.quote.length && view.state.sliceDoc(from, to) === anchor.text.quote
+    'text' in anchor && to - from === anchor.text.quote.length && view.state.sliceDoc(from, to) === anchor.text.quote
 
   review.subject = {
     show,
     selected() {
       const { from, to } = view.state.selection.main
-      const relative = (at: number, side: number): object =>
+      const relative = (at: number, side: number): Record<string, unknown> =>
         Y.relativePositionToJSON(Y.createRelativePositionFromTypeIndex(text, at, side))
       if (from === to) return undefined
       return { text: { ...quotation(view.state.doc.toString(), [from, to]), start: relative(from, 0), end: relative(to, -1) } }

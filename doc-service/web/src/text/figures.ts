@@ -2,6 +2,7 @@
 
 import { Facet } from '@codemirror/state'
 import { isAway, RequestError, requestBlob } from '../api'
+import type { Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { fill, h } from '../ui/dom'
 import type { Embed } from './embeds'
@@ -16,13 +17,6 @@ const LOADING_MAX = 3
 
 /** Most figures that are kept, besides those in the page. */
 const KEPT_MAX = 100
-
-/** The answer of `GET /documents/{id}/excerpts/{range}`. */
-export interface Excerpt {
-  range: string
-  rows: { text: string; align: string; bold: boolean }[][]
-  is_cut: boolean
-}
 
 /** What a figure shows: the address of a picture, cells, or the reason why there is nothing. */
 type Content = { picture: string } | { cells: Excerpt } | { words: string }

@@ -4,14 +4,13 @@
 import { type Extension, Prec } from '@codemirror/state'
 import { type Command, EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import { RequestError, request, WAIT_MS } from '../api'
+import { PICTURE_BYTES_MAX } from '../generated/constants'
+import type { AddedPicture } from '../generated/http'
 import { messages } from '../messages'
 import { h } from '../ui/dom'
 import { Notice } from '../ui/notice'
 import { encoded, insertBlock, markdownOf } from './embeds'
 import { figuresOf } from './figures'
-
-/** As in `shared/markdown/src/pictures.rs`. A service that refuses a long body may close the connection. */
-const PICTURE_BYTES_MAX = 10 << 20
 
 /** The places for which something is on its way. They move with their letters. */
 class Places {
@@ -51,7 +50,7 @@ function add(view: EditorView, files: File[], hasNames: boolean): void {
   const send = async (body: File): Promise<string> => {
     if (body.size > PICTURE_BYTES_MAX) throw new RequestError(413, '')
     const path = `/documents/${encoded(document)}/pictures`
-    const { address } = await request<{ address: string }>('POST', path, { body, document, wait: WAIT_MS.file })
+    const { address } = await request<AddedPicture>('POST', path, { body, document, wait: WAIT_MS.file })
     return markdownOf(address, hasNames ? body.name.replace(/\.\w+$/, '') : '')
   }
   void insertLater(view, async notice => {

@@ -4,18 +4,11 @@
 import * as Y from 'yjs'
 import { inPath } from '../address'
 import { request, WAIT_MS } from '../api'
+import type { OtherRoots } from '../generated/http'
 import { messages } from '../messages'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
 import { h, say } from '../ui/dom'
-
-/** The answer of `GET /roots/ID`. */
-interface OtherRoots {
-  roots: Array<{ name: string }>
-  count: number
-  bytes: number
-  has_own_content: boolean
-}
 
 /** Most roots that the banner names. */
 const NAMES_MAX = 3

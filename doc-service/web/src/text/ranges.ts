@@ -1,11 +1,11 @@
 // The dialog that chooses cells or a chart of a sheet for a text.
 
-import { type Listed, type RequestError, request, WAIT_MS } from '../api'
+import { type RequestError, request, WAIT_MS } from '../api'
+import type { Charts, DocumentList, Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h, say } from '../ui/dom'
 import { encoded, markdownOf } from './embeds'
-import type { Excerpt } from './figures'
 
 /** Its address names the first sheet. That is offered as a whole, so no new or sorted row is missed. */
 const FIRST_CELL = 'A1'
@@ -33,10 +33,7 @@ export function ask(): Promise<string> {
     cells.value = ''
     showCells()
     if (id === '') return say(hint, words.noSheet)
-    const [{ charts }, { range }] = await Promise.all([
-      read<{ charts: { title: string; address: string }[] }>(id, 'charts'),
-      read<Excerpt>(id, `excerpts/${FIRST_CELL}`),
-    ])
+    const [{ charts }, { range }] = await Promise.all([read<Charts>(id, 'charts'), read<Excerpt>(id, `excerpts/${FIRST_CELL}`)])
     if (sheet.value !== id) return
     fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
     cells.value ||= range.slice(0, range.lastIndexOf('!'))
@@ -59,7 +56,7 @@ export function ask(): Promise<string> {
     cellsField,
   ]
   const dialog = openDialog(words.insertFromSheet, [hint, ...fields], { label: words.insert, run })
-  request<{ documents: Listed[] }>('GET', '/documents', { wait: WAIT_MS.work })
+  request<DocumentList>('GET', '/documents', { wait: WAIT_MS.work })
     .then(({ documents }) => {
       fill(
         sheet,

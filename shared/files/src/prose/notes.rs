@@ -15,15 +15,10 @@ use shared::limits::FILE_BYTES_MAX;
 use super::pieces::words_until_end;
 use super::{CONTENT_BYTES_MAX, COPY_ATTRIBUTE, NOTES_MAX, docx, from_html, scheme, too_much_content};
 use crate::FileError;
+use crate::extensions::{DELIMITED, DOCUMENTS, WORKBOOKS};
 use crate::import::{COMPOUND, is_binary};
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, path};
-
-/// Endings of the names of spreadsheets.
-const SHEETS: [&str; 8] = ["xlsx", "xlsm", "xls", "xlsb", "ods", "csv", "tsv", "tab"];
-
-/// Endings of the files in an archive that are notes.
-const NOTES: [&str; 6] = ["md", "markdown", "txt", "html", "htm", "docx"];
 
 /// The texts that were read.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -53,7 +48,7 @@ pub struct Note {
 /// Returns true if a file with this name is read as a text, and not as a spreadsheet.
 pub fn is_text(name: &str) -> bool {
     let (_, ending) = split(name);
-    !ending.is_empty() && !SHEETS.contains(&ending.as_str())
+    !ending.is_empty() && !WORKBOOKS.contains(&&*ending) && !DELIMITED.contains(&&*ending)
 }
 
 /// Returns pasted Markdown with the empty lines that its blocks need. `before` and `after` are the text
@@ -123,11 +118,12 @@ impl<'f> Reader<'f> {
         self.paths =
             archive.paths("").into_iter().filter(|it| !it.ends_with('/') && !is_hidden(it)).collect();
         let is_skipped_note = |path: &&String| {
-            is_hidden(path) && !path.contains("__MACOSX") && NOTES.contains(&&*split(path).1)
+            is_hidden(path) && !path.contains("__MACOSX") && DOCUMENTS.contains(&&*split(path).1)
         };
         self.read.losses.add(Lost::Files, archive.paths("").iter().filter(is_skipped_note).count());
         self.archive = Some(archive);
-        let notes: Vec<_> = self.paths.iter().filter(|it| NOTES.contains(&&*split(it).1)).cloned().collect();
+        let notes: Vec<_> =
+            self.paths.iter().filter(|it| DOCUMENTS.contains(&&*split(it).1)).cloned().collect();
         if notes.len() > NOTES_MAX {
             return Err(FileError::TooLarge(format!("it has more than {NOTES_MAX} notes")));
         }
@@ -239,7 +235,7 @@ impl<'f> Reader<'f> {
                 Event::Start(Tag::Link { dest_url: address, link_type, .. }) if self.archive.is_some() => {
                     let file = address.split('#').next().unwrap_or_default();
                     let is_note = matches!(link_type, LinkType::WikiLink { .. })
-                        || scheme(file).is_none() && NOTES.contains(&&*split(file).1);
+                        || scheme(file).is_none() && DOCUMENTS.contains(&&*split(file).1);
                     self.read.losses.add(Lost::NoteLinks, is_note.into());
                 }
                 _ => {}

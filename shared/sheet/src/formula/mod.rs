@@ -54,4 +54,6 @@ pub enum FormulaError {
 pub const REF_ERROR: &str = "#REF!";
 
 #[cfg(test)]
+mod editing_tests;
+#[cfg(test)]
 mod tests;

@@ -81,6 +81,15 @@ pub fn toggle_absolute(typed: &str, caret: usize) -> Option<(String, usize)> {
     Some((out, end))
 }
 
+/// Returns true if a formula, given up to the caret, needs an operand next. That is the case after an
+/// operator, an opening bracket or a separator, except inside a string.
+pub fn expects_operand(formula: &str) -> bool {
+    let in_string = formula.matches('"').count() % 2 == 1;
+    formula.trim_start().starts_with('=')
+        && !in_string
+        && formula.trim_end().ends_with(|last| "=(,;+-*/^&<>:{−×÷".contains(last))
+}
+
 /// Returns the stored reference to a cell, to a range, or to whole rows or columns. `None` if they are beyond
 /// the end of the sheet.
 pub fn refer(sheet: &Sheet, range: CellRange, names_sheet: bool, absolute: bool) -> Option<String> {
@@ -116,39 +125,4 @@ fn placed(typed: &str) -> impl Iterator<Item = (Range<usize>, Piece<'_>)> {
         };
         (start..end, piece)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::SheetDocument;
-
-    #[test]
-    fn equal_references_have_one_colour_and_texts_have_none() {
-        let mut document = SheetDocument::new(7).unwrap();
-        document.add_sheet(Some("Old prices")).unwrap();
-        let typed = "=SUM(A1:b2)+'Old prices'!C3*$A$1:B2+D:D&\"A1 and C3";
-        let found = marks(typed, document.workbook(), "s0");
-        let read = found.iter().map(|mark| (&typed[mark.text.clone()], mark.color, &*mark.sheet == "s0"));
-        let wanted =
-            [("A1:b2", 0, true), ("'Old prices'!C3", 1, false), ("$A$1:B2", 0, true), ("D:D", 2, true)];
-        assert_eq!(read.collect::<Vec<_>>(), wanted);
-        assert_eq!(found[3].range.rows(), shared::limits::SHEET_ROWS_MAX);
-        assert_eq!(marks("A1", document.workbook(), "s0"), []);
-    }
-
-    #[test]
-    fn f4_goes_through_all_ways_to_write_a_reference() {
-        let mut text = "=2*Sheet1!a1+B2".to_owned();
-        let mut seen = Vec::new();
-        for _ in 0..4 {
-            let (next, end) = toggle_absolute(&text, 12).unwrap();
-            assert!(next[..end].ends_with('1') && next.ends_with("+B2"), "{next} {end}");
-            seen.push(next[10..end].to_owned());
-            text = next;
-        }
-        assert_eq!(seen, ["$A$1", "A$1", "$A1", "A1"]);
-        assert_eq!(toggle_absolute("=A:B", 4), Some(("=$A:$B".into(), 6)));
-        assert_eq!((toggle_absolute("=1+2", 2), toggle_absolute("A1", 1)), (None, None));
-    }
 }

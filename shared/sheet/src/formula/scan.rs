@@ -37,11 +37,11 @@ pub fn scan(formula: &str) -> Result<Vec<Piece<'_>>, FormulaError> {
     Ok(scan.pieces)
 }
 
-/// Splits a formula that is still being typed. From the first quote that is not closed on, all is text.
+/// Splits a formula that is still being typed. Everything after an unclosed quote or `[` is text.
 pub fn scan_unfinished(formula: &str) -> Vec<Piece<'_>> {
     let mut scan = Scan { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {
-        if scan.step(c).is_err() {
+        if c == '[' && bracketed_len(scan.rest()).is_none() || scan.step(c).is_err() {
             break;
         }
     }

@@ -27,15 +27,6 @@ pub enum Direction {
     Right,
 }
 
-/// Length of a move.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
-    /// This number of cells.
-    Cells(usize),
-    /// To the first or last line.
-    End,
-}
-
 /// The whole range, with its first cell active.
 impl From<CellRange> for Selection {
     fn from(range: CellRange) -> Selection {
@@ -84,14 +75,11 @@ impl Selection {
 
     /// The selection after a key. With `extend` (Shift) the corner opposite to the active cell moves. `size`
     /// is the number of rows and columns.
-    pub fn moved(self, direction: Direction, step: Step, extend: bool, size: Position) -> Selection {
+    pub fn moved(self, direction: Direction, distance: usize, extend: bool, size: Position) -> Selection {
         let from = self.moving(extend);
-        let to = match step {
-            Step::End => end(from, direction, size),
-            Step::Cells(count) => (0..count)
-                .try_fold(from, |at, _| next(at, direction, size))
-                .unwrap_or_else(|| end(from, direction, size)),
-        };
+        let to = (0..distance)
+            .try_fold(from, |at, _| next(at, direction, size))
+            .unwrap_or_else(|| end(from, direction, size));
         self.to(to, extend)
     }
 
@@ -241,7 +229,7 @@ mod tests {
 
     #[test]
     fn shift_extends_and_keeps_the_active_cell() {
-        let selection = Selection::cell(at(3, 3)).moved(Direction::Up, Step::Cells(2), true, SIZE);
+        let selection = Selection::cell(at(3, 3)).moved(Direction::Up, 2, true, SIZE);
         assert_eq!((selection.active, selection.rows(), selection.cols()), (at(3, 3), 1..=3, 3..=3));
         assert!(selection.contains(at(2, 3)) && !selection.contains(at(2, 2)));
         assert_eq!(selection.top_left(), at(1, 3));
@@ -251,9 +239,9 @@ mod tests {
     fn no_key_leaves_the_sheet() {
         let corner = Selection::cell(at(0, 0));
         for direction in [Direction::Up, Direction::Left] {
-            assert_eq!(corner.moved(direction, Step::Cells(5), false, SIZE), corner);
+            assert_eq!(corner.moved(direction, 5, false, SIZE), corner);
         }
-        assert_eq!(corner.moved(Direction::Down, Step::Cells(1_000), false, SIZE).active, at(99, 0));
+        assert_eq!(corner.moved(Direction::Down, 1_000, false, SIZE).active, at(99, 0));
         assert_eq!(Selection::cell(at(500, 500)).clamped(SIZE).active, at(99, 25));
     }
 }

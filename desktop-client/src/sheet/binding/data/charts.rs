@@ -18,7 +18,7 @@ use crate::sheet::axis::Axis;
 use crate::sheet::binding::Binding;
 use crate::sheet::chart_dialog::{self, kind_name};
 use crate::sheet::chart_view::{ChartEvent, ChartView, Content};
-use crate::sheet::selection::{Position, Selection, Step};
+use crate::sheet::selection::{Position, Selection};
 use crate::ui::named::named;
 use crate::ui::pixels::Pixels;
 
@@ -213,7 +213,7 @@ impl Binding {
             }
             ChartEvent::Step(direction) => {
                 let size = self.parts.grid.read(|model| model.size());
-                let moved = Selection::cell(at).moved(direction, Step::Cells(1), false, size).active;
+                let moved = Selection::cell(at).moved(direction, 1, false, size).active;
                 self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
                 self.parts.grid.reveal(moved);
             }

@@ -12,7 +12,7 @@ use super::commands::reason;
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::cell_editor::Outcome;
-use crate::sheet::selection::{Position, Selection, Step};
+use crate::sheet::selection::{Position, Selection};
 
 /// Longest text in an entry that is certainly whole, bytes. GTK cuts off what does not fit into 65,535.
 const ENTRY_BYTES_MAX: usize = 65_530;
@@ -67,9 +67,10 @@ impl Binding {
                 if !self.point_on(way, extend) && self.commit() {
                     self.go_back(home);
                     self.focus();
-                    let moved = self.parts.grid.read(|model| {
-                        model.merges.moved(model.selection, way, Step::Cells(1), false, model.size())
-                    });
+                    let moved = self
+                        .parts
+                        .grid
+                        .read(|model| model.merges.moved(model.selection, way, 1, false, model.size()));
                     self.parts.grid.select(self.parts.grid.visible_from(moved, way, false));
                 }
             }

@@ -10,7 +10,7 @@ use rustidocs_sheet::formula;
 
 use crate::sheet::binding::Binding;
 use crate::sheet::cell_editor::has_keyboard;
-use crate::sheet::selection::{Direction, Selection, Step};
+use crate::sheet::selection::{Direction, Selection};
 
 /// The reference that was last made by pointing. The next one replaces it, unless the person has typed since
 /// then.
@@ -47,7 +47,7 @@ impl Binding {
         let size = self.parts.grid.read(|model| model.size());
         // A range shrinks to the cell at its moving end.
         let from = if extend { from } else { Selection::cell(from.extent) };
-        self.point(from.moved(way, Step::Cells(1), extend, size))
+        self.point(from.moved(way, 1, extend, size))
     }
 
     /// Returns true if a click on a cell would insert a reference into the formula that is being typed.
@@ -74,7 +74,8 @@ impl Binding {
             Some(pointed) if pointed.end == caret && pointed.text == text => {
                 Some((pointed.start, pointed.end))
             }
-            _ => operand_is_due(&text, caret).then_some((caret, caret)),
+            _ => formula::references::expects_operand(&text.chars().take(caret).collect::<String>())
+                .then_some((caret, caret)),
         }
     }
 
@@ -91,40 +92,5 @@ impl Binding {
             let stored = formula::refer(sheet, at.range(), **sheet.id() != *home, false)?;
             Some(formula::show(&stored, workbook, Some(&home)))
         })?
-    }
-}
-
-/// Returns true if a formula needs an operand at the caret. This is so after its `=`, an operator, an opening
-/// bracket or a separator, but not inside a text in quotes.
-fn operand_is_due(text: &str, caret: usize) -> bool {
-    let before: String = text.chars().take(caret).collect();
-    let within_text = before.matches('"').count() % 2 == 1;
-    before.trim_start().starts_with('=')
-        && !within_text
-        && before.trim_end().ends_with(|last| "=(,;+-*/^&<>:{−×÷".contains(last))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_operand_is_due_where_a_formula_would_not_end() {
-        for (text, caret, due) in [
-            ("=", 1, true),
-            ("=SUM(", 5, true),
-            ("=SUM(A1, ", 9, true),
-            ("=SUM(A1;", 8, true),
-            ("=A1 +", 5, true),
-            ("=A1+B2", 4, true),
-            ("=A1", 3, false),
-            ("=SUM(A1)", 8, false),
-            ("=IF(A1=\"(", 9, false),
-            ("=IF(A1=\"(\",", 11, true),
-            ("a+", 2, false),
-            ("", 0, false),
-        ] {
-            assert_eq!(operand_is_due(text, caret), due, "{text}");
-        }
     }
 }

@@ -7,3 +7,6 @@ pub mod health;
 pub mod help;
 pub mod openapi;
 pub mod webhooks;
+
+#[cfg(test)]
+mod typescript_test;

@@ -42,7 +42,7 @@ use crate::replica::calls::call::ProblemDetails;
     security(("token" = []), ()),
     modifiers(&Common),
 )]
-struct Api;
+pub(super) struct Api;
 
 /// Adds what all operations have in common: the token, and the form of errors.
 struct Common;

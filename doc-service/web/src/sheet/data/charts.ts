@@ -1,5 +1,6 @@
 // Charts over the grid. The service draws them. A mouse or the keyboard moves, resizes and changes them.
 
+import { CHART_PIXELS_MAX, CHART_PIXELS_MIN } from '../../generated/constants'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
 import { h, say, setAttribute } from '../../ui/dom'
@@ -14,16 +15,14 @@ import type { At, ChartChange, Command } from '../sync/requests'
 /** Shortest way of the mouse that moves a chart, pixels. */
 const DRAG_MIN = 4
 
-/** Smallest and largest width and height, and the step of an arrow key, pixels. */
-const SIZE_MIN = 160
-const SIZE_MAX = 2_000
+/** Pixels by which an arrow key resizes a chart. */
 const SIZE_STEP = 20
 
 const WAYS: Record<string, At> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
 
 /** True for a picture and a text box. They draw no cells, and may be small. */
 const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
-const leastOf = ({ chart }: Drawn): number => (isBare(chart.kind) ? 8 : SIZE_MIN)
+const leastOf = ({ chart }: Drawn): number => (isBare(chart.kind) ? 8 : CHART_PIXELS_MIN)
 
 interface Handlers {
   /** Sends a command. Returns false if that is not possible. */
@@ -113,7 +112,7 @@ export class Charts {
     const above = scrollTop > 0 ? scrollTop + HEAD + fixed.height : 0
     const before = scrollLeft > 0 ? scrollLeft + side + fixed.width : 0
     // Charts may reach beyond the last cells.
-    this.element.style.clipPath = `inset(${above}px -${SIZE_MAX}px -${SIZE_MAX}px ${before}px)`
+    this.element.style.clipPath = `inset(${above}px -${CHART_PIXELS_MAX}px -${CHART_PIXELS_MAX}px ${before}px)`
     for (const [
       id,
       {
@@ -243,7 +242,7 @@ export class Charts {
   private resize(id: string, width: number, height: number): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
-    const size = [width, height].map(pixels => Math.round(Math.min(SIZE_MAX, Math.max(leastOf(drawn), pixels)))) as [
+    const size = [width, height].map(pixels => Math.round(Math.min(CHART_PIXELS_MAX, Math.max(leastOf(drawn), pixels)))) as [
       number,
       number,
     ]

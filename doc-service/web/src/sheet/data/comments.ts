@@ -1,7 +1,8 @@
 // Marks the cells of threads.
 
 import { review, type Subject } from '../../comments/subject'
-import type { Anchor, Place, Thread } from '../../comments/thread'
+import type { Place } from '../../comments/thread'
+import type { CommentAnchor, Thread } from '../../generated/http'
 import { h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import type { Model } from '../model'
@@ -26,7 +27,7 @@ export class CommentedCells implements Subject {
     review.subject = this
   }
 
-  selected(): Anchor | undefined {
+  selected(): CommentAnchor | undefined {
     const { model } = this
     const [row, col] = model.known?.cell ?? model.name(model.selection.active)
     if (typeof row !== 'string' || typeof col !== 'string') return undefined
@@ -49,7 +50,8 @@ export class CommentedCells implements Subject {
 
   reveal(thread: Thread): void {
     const at = this.position(thread)
-    const address = at === null ? thread.place?.cell : cellName(at)
+    const place: Place = thread.place ?? {}
+    const address = at === null ? place.cell : cellName(at)
     if (address !== undefined) this.go(address)
   }
 
@@ -68,7 +70,8 @@ export class CommentedCells implements Subject {
   }
 
   /** Returns the position of a thread's cell, if the page knows that part of the sheet. */
-  private position({ anchor: { cell } }: Thread): At | null {
+  private position({ anchor }: Thread): At | null {
+    const cell = 'cell' in anchor ? anchor.cell : undefined
     return cell?.sheet === this.model.view.sheet ? this.model.position([cell.row, cell.col]) : null
   }
 }

@@ -1,5 +1,6 @@
 // The dialog that asks by which columns to sort.
 
+import { SORT_KEYS_MAX } from '../../generated/constants'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
 import { fill, h } from '../../ui/dom'
@@ -11,9 +12,6 @@ interface SortBy {
   col: number
   down: boolean
 }
-
-/** Most columns by which the service sorts. */
-const KEYS_MAX = 16
 
 /** Opens the dialog. `done` gets the columns, and true if the first row stays. */
 export function askSort(
@@ -62,7 +60,7 @@ export function askSort(
       type: 'button',
       class: 'plain',
       onclick: () => {
-        if (list.childElementCount < KEYS_MAX) add(unused())
+        if (list.childElementCount < SORT_KEYS_MAX) add(unused())
       },
     },
     icon('plus'),

@@ -4,6 +4,21 @@
 export type Place =
   { kind: 'name'; start: number; letters: string } | { kind: 'arguments'; name: string; argument: number } | null
 
+// Square brackets nest only once, and `'` escapes a character in them. Anything unclosed runs to the end.
+const LITERAL = /"[^"]*"|'[^']*'|\[(?:'.|[^'[\]]|\[(?:'.|[^'[\]])*\])*\]|["'[].*/sy
+
+/** Returns the length of the string, quoted sheet name or table column specifier that starts at an offset. */
+export function literalLength(formula: string, at: number): number | undefined {
+  LITERAL.lastIndex = at
+  return LITERAL.exec(formula)?.[0].length
+}
+
+/** Returns true if a formula, given up to the caret, needs an operand next. */
+export function expectsOperand(formula: string): boolean {
+  const isInString = formula.split('"').length % 2 === 0
+  return formula.trimStart().startsWith('=') && !isInString && /[=(,;:+\-*/^&<>{−×÷]$/.test(formula.trimEnd())
+}
+
 /** Finds the place at the end of this text, which is the formula up to the caret. */
 export function placeIn(formula: string): Place {
   if (!formula.startsWith('=')) return null
@@ -11,10 +26,9 @@ export function placeIn(formula: string): Place {
   let word = ''
   for (let at = 1; at < formula.length; at++) {
     const letter = formula[at]!
-    if (letter === '"' || letter === "'") {
-      at = formula.indexOf(letter, at + 1)
-      // The caret is inside a text.
-      if (at < 0) return innermost(open)
+    const skipped = literalLength(formula, at)
+    if (skipped !== undefined) {
+      at += skipped - 1
       word = ''
     } else if (/[\p{L}\p{N}_.$]/u.test(letter)) {
       word += letter

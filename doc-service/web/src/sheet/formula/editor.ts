@@ -3,10 +3,12 @@
 import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { Selection } from '../model'
-import { cellName, cellNamed, rangeName } from '../names'
+import { cellName, cellNamed, rangeName, sheetPrefix } from '../names'
 import type { FollowedDraft } from '../protocol'
 import type { At, Cell, Question } from '../sync/requests'
+import { expectsOperand } from './caret'
 import { FormulaHelp } from './help'
+import { cycleAbsolute } from './references'
 
 /** The cell that is edited. It keeps its ids when others insert rows. */
 export interface Target {
@@ -26,8 +28,6 @@ interface Handlers {
   ended: (target: Target, step: Step, key: string) => void
   /** An arrow points at the next cell for the formula. */
   pointOn: (way: NonNullable<Step>, extend: boolean) => void
-  /** Changes the `$` of the reference at the caret. */
-  cycleAbsolute: (text: string, caret: number) => [string, number] | null
   /** The person is in the formula bar, which does not have the content of the cell yet. */
   needsContent: () => void
   /** The field must be placed anew. */
@@ -165,10 +165,7 @@ export class Editor {
 
   /** True if a click at a cell puts the cell into the formula. */
   get awaitsCells(): boolean {
-    if (!this.isEditing || !this.bar.value.startsWith('=')) return false
-    const before = this.bar.value.slice(0, this.caret)
-    const isInText = before.split('"').length % 2 === 0
-    return this.pointed !== null || (!isInText && /[=(,;:+\-*/^&<>{]$/.test(before.trimEnd()))
+    return this.isEditing && (this.pointed !== null || expectsOperand(this.bar.value.slice(0, this.caret)))
   }
 
   /** The cells that were last put into the formula by pointing. */
@@ -180,9 +177,7 @@ export class Editor {
   point(range: [At, At], sheet: string | null): void {
     const { start, end } = this.pointed ?? { start: this.caret, end: this.caret }
     const text = this.bar.value
-    const quoted =
-      sheet === null ? '' : /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(sheet) ? `${sheet}!` : `'${sheet.replaceAll("'", "''")}'!`
-    const reference = quoted + rangeName(range)
+    const reference = (sheet === null ? '' : sheetPrefix(sheet)) + rangeName(range)
     const field = this.focused
     this.set(text.slice(0, start) + reference + text.slice(end))
     field.focus()
@@ -296,7 +291,7 @@ export class Editor {
 
   private cycleAbsolute(): void {
     const field = this.focused
-    const turned = this.on.cycleAbsolute(field.value, field.selectionStart)
+    const turned = cycleAbsolute(field.value, field.selectionStart)
     if (turned === null) return
     field.value = turned[0]
     field.setSelectionRange(turned[1], turned[1])

@@ -1,78 +1,83 @@
 // The references of an open formula: they have the same colours in the text and around the cells.
+// `shared/sheet/src/formula/editing.tsv` keeps these rules in sync with the desktop app.
 
+import { FORMULA_BYTES_MAX, REFERENCE_COLORS, SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../../generated/constants'
 import { fill, h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import { next } from '../grid/keys'
 import { type Model, rectangle, type Selection } from '../model'
-import { cellNamed } from '../names'
+import { cellNamed, columnName } from '../names'
+import type { Tab } from '../protocol'
 import type { At } from '../sync/requests'
+import { literalLength } from './caret'
 import type { Editor, Step } from './editor'
 
-/** Colours in `style/sheet-cells.css`. With more references, they repeat. */
-const COLORS = 6
-
-/** Longest formula whose references have colours. The service takes no longer one. */
-const LENGTH_MAX = 8192
-
 /** A reference in the text of a formula. */
-export interface Reference {
+interface Reference {
   start: number
   end: number
-  /** Name of the sheet before it. */
+  /** The sheet name in front of it, without quotes. */
   sheet: string | null
   cells: Selection
-  color: number
 }
 
-const SHEET = String.raw`(?:(?:'((?:[^']|'')+)'|([\p{L}_][\p{L}\p{N}_.]*))!)?`
-const CELL = String.raw`\$?[a-z]{1,3}\$?[1-9]\d{0,6}`
-const CELLS = String.raw`(${CELL}(?::${CELL})?|\$?[a-z]{1,3}:\$?[a-z]{1,3}|\$?[1-9]\d{0,6}:\$?[1-9]\d{0,6})`
-const REFERENCE = new RegExp(`${SHEET}${CELLS}(?![\\p{L}\\p{N}_.(!$])`, 'iuy')
-const WORD = /[\p{L}\p{N}_.$]+/uy
-const QUOTED = /"[^"]*(?:"|$)|'[^']*(?:'|$)/uy
+/** A highlighted reference. Its `color` selects a class in `style/sheet-cells.css`. */
+type Highlight = Reference & { sheetId: string; color: number }
 
-/** Finds the references of a formula. It may be unfinished. */
-export function referencesOf(formula: string, model: Model): Reference[] {
+const WORD_CHARACTER = String.raw`[\p{Alphabetic}\p{N}_.$\\]`
+const SHEET = `(?:(?:'((?:[^']|'')+)'|(${WORD_CHARACTER}+))!)?`
+const COLUMN = String.raw`\$?[A-Za-z]{1,3}`
+const ROW = String.raw`\$?\d+`
+const CELLS = `(${COLUMN}${ROW}(?::${COLUMN}${ROW})?|${COLUMN}:${COLUMN}|${ROW}:${ROW})`
+const REFERENCE = new RegExp(`${SHEET}${CELLS}(?!${WORD_CHARACTER}|[(![])`, 'uy')
+const WORD = new RegExp(`${WORD_CHARACTER}+`, 'uy')
+
+/** Finds the references in a formula, which can be unfinished. */
+function scan(formula: string): Reference[] {
   const found: Reference[] = []
-  if (!formula.startsWith('=') || formula.length > LENGTH_MAX) return found
-  const colors = new Map<string, number>()
+  if (!formula.startsWith('=') || formula.length > FORMULA_BYTES_MAX) return found
   const match = (pattern: RegExp, at: number): RegExpExecArray | null => {
     pattern.lastIndex = at
     return pattern.exec(formula)
   }
   for (let at = 1; at < formula.length; ) {
     const reference = match(REFERENCE, at)
-    const cells = reference === null ? null : cellsOf(reference[3]!, model)
+    const cells = reference === null ? null : cellsOf(reference[3]!)
     if (reference !== null && cells !== null) {
       const end = at + reference[0].length
-      const sheet = reference[1]?.replaceAll("''", "'") ?? reference[2] ?? null
-      const key = JSON.stringify([sheet?.toLowerCase(), rectangle(cells)])
-      const color = colors.get(key) ?? colors.size % COLORS
-      colors.set(key, color)
-      found.push({ start: at, end, sheet, cells, color })
+      found.push({ start: at, end, sheet: reference[1]?.replaceAll("''", "'") ?? reference[2] ?? null, cells })
       at = end
-    } else at += (match(QUOTED, at) ?? match(WORD, at))?.[0].length ?? 1
+    } else at += literalLength(formula, at) ?? match(WORD, at)?.[0].length ?? 1
   }
   return found
 }
 
+/** Returns the references to highlight in a formula on the sheet with the id `home`. Equal ranges share a colour. */
+export function highlights(formula: string, tabs: Tab[], home: string | undefined): Highlight[] {
+  const colors = new Map<string, number>()
+  return scan(formula).flatMap(reference => {
+    const { sheet, cells } = reference
+    const sheetId = sheet === null ? home : tabs.find(({ name }) => name.toLowerCase() === sheet.toLowerCase())?.id
+    if (sheetId === undefined) return []
+    const key = JSON.stringify([sheetId, rectangle(cells)])
+    const color = colors.get(key) ?? colors.size % REFERENCE_COLORS
+    colors.set(key, color)
+    return { ...reference, sheetId, color }
+  })
+}
+
 /** The cells of an address such as `A1:B2`, `C:C` or `4:7`. */
-function cellsOf(address: string, { rows, cols }: Model): Selection | null {
+function cellsOf(address: string): Selection | null {
   const [one = '', other = one] = address.replaceAll('$', '').split(':')
-  const last: At = [rows.count - 1, cols.count - 1]
-  const corner = (name: string, isLast: boolean): At | null => {
-    if (/^\d+$/.test(name)) return [Number(name) - 1, isLast ? last[1] : 0]
-    const at = cellNamed(/\d/.test(name) ? name : `${name}1`)
-    return at === null || /\d/.test(name) ? at : [isLast ? last[0] : 0, at[1]]
-  }
-  const [active, extent] = [corner(one, false), corner(other, true)]
-  const isInside = (at: At | null): at is At => at !== null && at[0] <= last[0] && at[1] <= last[1]
-  return isInside(active) && isInside(extent) ? { active, extent } : null
+  const corner = (name: string, [row, col]: At): At | null =>
+    cellNamed(/^\d/.test(name) ? columnName(col) + name : /\d/.test(name) ? name : `${name}${row + 1}`)
+  const [active, extent] = [corner(one, [0, 0]), corner(other, [SHEET_ROWS_MAX - 1, SHEET_COLS_MAX - 1])]
+  return active && extent && { active, extent }
 }
 
 /** Changes the `$` of the reference at the caret, as F4 does: A1, $A$1, A$1, $A1. Returns text and caret. */
-export function cycleAbsolute(formula: string, caret: number, model: Model): [string, number] | null {
-  const found = referencesOf(formula, model).find(({ start, end }) => start <= caret && caret <= end)
+export function cycleAbsolute(formula: string, caret: number): [string, number] | null {
+  const found = scan(formula).find(({ start, end }) => start <= caret && caret <= end)
   if (found === undefined) return null
   const text = formula.slice(found.start, found.end)
   const from = text.lastIndexOf('!') + 1
@@ -86,7 +91,7 @@ export function cycleAbsolute(formula: string, caret: number, model: Model): [st
     .replaceAll('$', '')
     .toUpperCase()
     .replace(/[A-Z]+/g, name => (newCol ? `$${name}` : name))
-    .replace(/\d+/g, number => (newRow ? `$${number}` : number))
+    .replace(/0*(\d+)/g, (_, number) => (newRow ? `$${number}` : number))
   const start = found.start + from
   return [formula.slice(0, start) + turned + formula.slice(found.end), start + turned.length]
 }
@@ -104,12 +109,10 @@ export class References {
   /** Follows the text, the shown sheet and the place of the editor. */
   show(): void {
     const { editor, model } = this
-    const found = editor.isEditing ? referencesOf(editor.bar.value, model) : []
+    const found = editor.isEditing ? highlights(editor.bar.value, model.tabs, editor.cell?.sheet) : []
     for (const field of [editor.bar, editor.field]) this.color(field, found)
     const before = model.referred
-    const named = (id: string | undefined): string | undefined => model.tabs.find(tab => tab.id === id)?.name.toLowerCase()
-    const shown = named(model.view.sheet)
-    model.referred = found.filter(({ sheet }) => (sheet?.toLowerCase() ?? named(editor.cell?.sheet)) === shown)
+    model.referred = found.filter(({ sheetId }) => sheetId === model.view.sheet)
     if (before.length + model.referred.length > 0) this.grid.drawSelection()
   }
 
@@ -121,7 +124,7 @@ export class References {
   }
 
   /** A field has only one colour. So its letters are hidden, and others lie over it. */
-  private color(field: HTMLTextAreaElement, found: Reference[]): void {
+  private color(field: HTMLTextAreaElement, found: Highlight[]): void {
     const known = this.letters.get(field)
     const isColored = found.length > 0 && !field.hidden
     field.classList.toggle('is-colored', isColored)

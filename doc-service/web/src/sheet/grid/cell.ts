@@ -1,5 +1,6 @@
 // How a cell looks.
 
+import { SHRINK_MAX } from '../../generated/constants'
 import type { Borders, ShownCell } from '../protocol'
 import { lineOf } from '../tools/formatting'
 
@@ -13,9 +14,6 @@ const DARK_PAGE = '#18191c'
 const CONTRAST_MIN = 4.5
 
 let ruler: CanvasRenderingContext2D | null = null
-
-/** Least size of a number that is made smaller to fit, as a share of its size: see `rendered.rs`. */
-const SHRINK_MAX = 0.7
 
 const FONTS = "system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', sans-serif"
 

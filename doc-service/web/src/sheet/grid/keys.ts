@@ -1,4 +1,4 @@
-// Keys in the grid: the same as in the desktop window.
+// Keyboard navigation. `shared/sheet/src/grid/navigation.tsv` keeps it in sync with the desktop app.
 
 import type { Model, Selection } from '../model'
 import type { Way } from '../protocol'
@@ -21,10 +21,19 @@ export function next({ merges, rows, cols }: Model, at: At, way: Way): At {
   }
 }
 
-/** The selection after a key that moves it, or `null`. `page` is the number of visible rows. */
+/** The cell one page up or down, which is at least one visible row away. */
+function nextPage(model: Model, at: At, way: 'up' | 'down', pixels: number): At {
+  const { rows } = model
+  const [nearest, col] = next(model, at, way)
+  const offset = rows.offset(at[0]) + (way === 'up' ? -pixels : pixels)
+  const row = rows.lineAt(Math.max(0, Math.min(offset, rows.offset(rows.count) - 1)))
+  return [way === 'up' ? Math.min(row, nearest) : Math.max(row, nearest), col]
+}
+
+/** The selection after a key that moves it, or `null`. `page` is the distance of Page Down in pixels. */
 export function moved(event: KeyboardEvent, model: Model, page: number): Selection | null {
   const { key, shiftKey, ctrlKey, metaKey } = event
-  const { selection, rows, used } = model
+  const { selection, rows, cols, used } = model
   const control = ctrlKey || metaKey
   const extend = shiftKey && key !== 'Enter' && key !== 'Tab'
   const [row, col] = extend ? selection.extent : selection.active
@@ -40,11 +49,11 @@ export function moved(event: KeyboardEvent, model: Model, page: number): Selecti
       case 'Tab':
         return next(model, [row, col], shiftKey ? 'left' : 'right')
       case 'PageUp':
-        return control ? null : [Math.max(0, row - page), col]
+        return control ? null : nextPage(model, [row, col], 'up', page)
       case 'PageDown':
-        return control ? null : [Math.min(rows.count - 1, row + page), col]
+        return control ? null : nextPage(model, [row, col], 'down', page)
       case 'Home':
-        return control ? [0, 0] : [row, 0]
+        return [control ? rows.lineAt(0) : row, cols.lineAt(0)]
       case 'End':
         return [control ? Math.max(0, used[0] - 1) : row, Math.max(0, used[1] - 1)]
       default:
@@ -52,7 +61,7 @@ export function moved(event: KeyboardEvent, model: Model, page: number): Selecti
     }
   })()
   if (to === null) return null
-  return extend ? { active: selection.active, extent: to } : { active: to, extent: to }
+  return model.shown({ active: extend ? selection.active : to, extent: to })
 }
 
 /** A row of Tabs. Enter after them goes back to the column where they began. */

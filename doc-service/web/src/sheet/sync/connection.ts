@@ -3,6 +3,7 @@
 import { inPath, socketAddress } from '../../address'
 import type { DocumentInfo } from '../../api'
 import { reasonToClose, reasonToWait } from '../../document/closing'
+import { SHEET_NOTES_MAX } from '../../generated/constants'
 import { messages } from '../../messages'
 import type { OpenCopy } from '../../offline/copies'
 import { randomId } from '../../random'
@@ -21,9 +22,6 @@ const WAITING_MAX = 1_000
 
 /** Time before a command that was sent is written to the journal. Most are saved sooner. */
 const WRITE_WAIT_MS = 1_000
-
-/** Most notices in one update: `SHEET_NOTES_MAX` of the service. It drops older ones. */
-const NOTICES_MAX = 16
 
 /**
  * Commands that wait for a connection, and are sent again after a lost one. Clearing and pasting are not among
@@ -250,7 +248,7 @@ export class SheetConnection {
   /** The person has left the cell of a command that had to wait. A notice that passes would not be enough. */
   private showRefused({ notes = [], done = 0 }: Update): void {
     if (notes.length === 0) return
-    const untoldBefore = notes.length >= NOTICES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
+    const untoldBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
     const known = messages.grid.refusals as Record<string, string>
     for (const { n, entry } of this.unsaved) {
       if (entry === undefined || !this.journal.has(entry)) continue

@@ -1,0 +1,48 @@
+//! Runs the cases in `editing.tsv`, which the web app must pass too.
+
+use super::convert::push_sheet_name;
+use super::functions::{Function, Place, place_at_end};
+use super::references::{expects_operand, marks, toggle_absolute};
+use crate::grid::address::{cell_name, parse_cell};
+use crate::{SheetDocument, Workbook};
+
+#[test]
+fn formula_editing_matches_the_shared_cases() {
+    let mut document = SheetDocument::new(7).unwrap();
+    for name in ["Q 1", "Bob's", "2026", "Año"] {
+        document.add_sheet(Some(name)).unwrap();
+    }
+    for line in include_str!("editing.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
+        let [rule, input, expected] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        assert_eq!(apply(rule, input, document.workbook()).as_deref().unwrap_or("-"), expected, "{line}");
+    }
+}
+
+fn apply(rule: &str, input: &str, workbook: &Workbook) -> Option<String> {
+    match rule {
+        "references" => marks(input, workbook, "s0")
+            .into_iter()
+            .map(|mark| format!("{} {}", &input[mark.text], mark.color))
+            .reduce(|list, mark| format!("{list}, {mark}")),
+        "f4" => toggle_absolute(&input.replace('|', ""), input.find('|').unwrap())
+            .map(|(text, caret)| format!("{}|{}", &text[..caret], &text[caret..])),
+        "help" => place_at_end(input).map(|place| match place {
+            Place::Name { start, letters } => format!("name {letters} {start}"),
+            Place::Argument { function, number } => format!("argument {function} {number}"),
+        }),
+        "parameters" => {
+            let function = Function::named(&input.to_lowercase())?;
+            let index = |argument| function.parameter(argument).map_or("-".to_owned(), |at| at.to_string());
+            Some([0, 1, 2, 3, 4, 5].map(index).join(" "))
+        }
+        "operand" => Some(expects_operand(input.split_once('|')?.0).to_string()),
+        "sheet" => {
+            let mut prefix = String::new();
+            push_sheet_name(&mut prefix, input);
+            Some(prefix)
+        }
+        "cell" => parse_cell(input).map(|(row, col)| format!("{row} {col} {}", cell_name(row, col))),
+        _ => panic!("unknown rule {rule}"),
+    }
+}
