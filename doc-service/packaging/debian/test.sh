@@ -122,11 +122,11 @@ inside rustidocs convert /shop.xlsx /shop.csv
 grep -q 6,42 "$root/shop.csv"
 
 step "man pages and completions know the options"
-for pair in rustidocs-server:--listen rustidocs-node:--port rustidocs:--server; do
-    program=${pair%:*} option=${pair#*:}
-    [[ $(inside man "$program") == *"$option"* ]]
+for line in "rustidocs-server --listen" "rustidocs-node --port" "rustidocs-node rebalance --drain" "rustidocs --server"; do
+    program=${line%% *} command=${line% *} option=${line##* }
+    [[ $(inside man "${command/ /-}") == *"$option"* ]]
     offered=$(inside bash -c ". /usr/share/bash-completion/completions/$program
-        COMP_WORDS=($program ${option%?}) COMP_CWORD=1; _${program/-/_} $program ${option%?}; echo \$COMPREPLY")
+        COMP_WORDS=(${line%?}) COMP_CWORD=$(wc -w <<<"$command"); _${program/-/__} $program ${option%?}; echo \$COMPREPLY")
     [ "$offered" = "$option" ]
 done
 apt_get purge rustidocs >/dev/null

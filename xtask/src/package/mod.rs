@@ -6,8 +6,6 @@
 //!
 //! # Layout
 //!
-//! - [`help`]: reads the `--help` of a program, so that its options are written only once.
-//! - [`manual`] and [`completions`]: a man page and completions for shells, from that help.
 //! - [`licences`]: the licences of the libraries in the programs.
 //!
 //! The test itself is `doc-service/packaging/debian/test.sh`.
@@ -20,12 +18,12 @@ use crate::child::{cargo_command, finish, output};
 use crate::repository::{built, root};
 use crate::{Outcome, setup, translations, web};
 
-mod completions;
-mod help;
 mod licences;
-mod manual;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The generator of man pages and shell completions, in `xtask/manuals`.
+const MANUALS: &str = "rustidocs-manuals";
 
 /// The version of cargo-deb.
 const CARGO_DEB: &str = "3.8.0";
@@ -42,27 +40,20 @@ struct Package {
     name: &'static str,
     /// The crate whose manifest describes the package.
     manifest: &'static str,
-    /// Each program, with the line that `apropos` shows for it.
-    programs: &'static [(&'static str, &'static str)],
+    programs: &'static [&'static str],
 }
 
 const PACKAGES: [Package; 2] = [
     Package {
         name: "rustidocs-server",
         manifest: "doc-service",
-        programs: &[
-            ("rustidocs-server", "host texts and sheets that people edit together"),
-            ("rustidocs-node", "run a node of a cluster that speaks the Redis protocol"),
-        ],
+        programs: &["rustidocs-server", "rustidocs-node"],
     },
-    Package {
-        name: "rustidocs",
-        manifest: "desktop-client",
-        programs: &[("rustidocs", "write texts and fill sheets together")],
-    },
+    Package { name: "rustidocs", manifest: "desktop-client", programs: &["rustidocs"] },
 ];
 
 /// Makes everything that a release has. With `--programs DIR` it builds nothing, and packs those programs.
+/// DIR must also contain [`MANUALS`].
 pub(crate) fn package(arguments: &[String]) -> Outcome {
     if !setup::on_path("apt-get") {
         return Err("the packages are made on Debian 12".to_owned());
@@ -72,6 +63,12 @@ pub(crate) fn package(arguments: &[String]) -> Outcome {
         [flag, folder] if flag == "--programs" => PathBuf::from(folder),
         _ => return Err("the only option is --programs DIR".to_owned()),
     };
+    if !programs.join(MANUALS).exists() {
+        return Err(format!(
+            "{} has no {MANUALS}: build it with `cargo build -p {MANUALS}`",
+            programs.display()
+        ));
+    }
     setup::install(TOOLS)?;
     let cargo_deb = setup::cargo_tool("cargo-deb", CARGO_DEB)?;
     if programs.canonicalize().is_ok_and(|programs| programs.starts_with(folder())) {
@@ -119,8 +116,9 @@ fn build() -> Result<PathBuf, String> {
     web::build()?;
     let mut cargo = cargo_command();
     cargo.args(["build", "--release", "--locked"]).current_dir(root());
-    for (program, _) in PACKAGES.iter().flat_map(|package| package.programs) {
-        cargo.args(["--bin", program]);
+    // A single build, so that the generator reuses the programs' libraries.
+    for name in ["cluster", "doc-service", "desktop-client", MANUALS] {
+        cargo.args(["--package", name]);
     }
     finish(cargo)?;
     Ok(built("release"))
@@ -130,17 +128,15 @@ fn build() -> Result<PathBuf, String> {
 fn prepare(package: &Package, programs: &Path) -> Outcome {
     let share = folder().join("files").join(package.name);
     let day = last_commit("%cs")?;
-    for (name, summary) in package.programs {
+    for name in package.programs {
         let program = folder().join("programs").join(name);
         write(&program, "")?;
         let mut strip = Command::new("strip");
         strip.args(["--remove-section=.comment", "-o"]).arg(&program).arg(programs.join(name));
         finish(strip)?;
-        let help = help::Program::ask(name, &program)?;
-        write(&share.join(format!("man/man1/{name}.1")), &manual::page(&help, summary, VERSION, &day))?;
-        write(&share.join(format!("bash-completion/completions/{name}")), &completions::bash(&help))?;
-        write(&share.join(format!("zsh/vendor-completions/_{name}")), &completions::zsh(&help))?;
-        write(&share.join(format!("fish/vendor_completions.d/{name}.fish")), &completions::fish(&help))?;
+        let mut manuals = Command::new(programs.join(MANUALS));
+        manuals.arg(&program).arg(&share).arg(&day);
+        finish(manuals)?;
     }
     write(&share.join(format!("doc/{}/libraries.txt", package.name)), &licences::of_libraries(package)?)?;
     let changelog = format!(
@@ -162,7 +158,7 @@ fn archive() -> Outcome {
     tar.arg("--directory").arg(root()).args(["LICENSE-APACHE", "LICENSE-MIT"]);
     for package in &PACKAGES {
         tar.arg("--directory").arg(folder().join("programs"));
-        tar.args(package.programs.iter().map(|(program, _)| program));
+        tar.args(package.programs);
         tar.arg("--directory").arg(folder().join("files").join(package.name));
         tar.arg(format!("doc/{}/libraries.txt", package.name));
     }
