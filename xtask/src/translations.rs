@@ -88,7 +88,7 @@ pub(crate) fn check() -> Outcome {
 /// Compiles the catalogs into a folder `locale` in this folder. A wrong placeholder is an error.
 pub(crate) fn compile(folder: &Path) -> Outcome {
     for (language, catalog) in catalogs()? {
-        let mut compile = tool("msgfmt", &["--check-format", "--output-file"]);
+        let mut compile = tool("msgfmt", &["--check", "--output-file"]);
         compile.arg(made(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
         compile.arg(catalog);
         finish(compile)?;
