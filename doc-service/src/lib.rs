@@ -5,11 +5,11 @@
 //! The service turns the Yjs state of a document into what programs read.
 //!
 //! ```
-//! use doc_service::store::export::{Format, read};
+//! use doc_service::store::export::readable_state;
 //! use rustidocs_document::{Kind, TextDocument};
 //!
 //! let state = TextDocument::new(1)?.splice(0, 0, "Hello", 0)?.ok_or("nothing has changed")?;
-//! assert_eq!(read(Kind::Text, &state, Format::Text)?, "Hello");
+//! assert_eq!(readable_state(Kind::Text, &state)?, "Hello");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

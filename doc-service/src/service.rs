@@ -28,7 +28,7 @@ use crate::runtime::metrics::Metrics;
 use crate::runtime::ticker::Beat;
 use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
 use crate::store::comments::Comments;
-use crate::store::export::{self, ExportError, Format, Turns};
+use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
 use crate::store::history::History;
 use crate::store::history::erasing::REVOKED;
 use crate::store::history::store::Store;
@@ -70,8 +70,12 @@ pub struct Service {
     pub files: Places,
     /// Places for taking back the edits of an author, one for each document.
     pub reverts: Places,
-    exports: Turns,
-    texts: Turns,
+    /// Limits slow work on whole documents.
+    pub exports: ExportLimiter,
+    /// Limits plain text exports, which are quick.
+    pub text_exports: ExportLimiter,
+    /// The source of formula values for saves.
+    pub live_workbooks: Arc<LiveWorkbooks>,
 }
 
 impl Service {
@@ -82,7 +86,9 @@ impl Service {
         let memory = Arc::new(Memory::new(settings.memory));
         let beat = Beat(Instant::now());
         let catalog = Catalog::new(client.clone());
+        let live_workbooks = Arc::new(LiveWorkbooks::default());
         let context = Context {
+            live_workbooks: live_workbooks.clone(),
             catalog: catalog.clone(),
             history: history.clone(),
             beat,
@@ -112,31 +118,10 @@ impl Service {
             stranger_log: StrangerLog::default(),
             files: Places::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
             reverts: Places::new(FILES_HELD_MAX, 1),
-            exports: Turns::for_long_work(),
-            texts: Turns::for_text(),
+            exports: ExportLimiter::for_long_work(),
+            live_workbooks,
+            text_exports: ExportLimiter::for_text(),
         }
-    }
-
-    /// Exports the current document for somebody who may read it.
-    ///
-    /// # Errors
-    ///
-    /// The errors of [`Service::turn`] and [`Service::export`]. Also if this kind of document does not have
-    /// the format.
-    pub async fn read(
-        &self,
-        claims: &Claims,
-        id: &DocumentId,
-        format: Format,
-    ) -> Result<String, CatalogError> {
-        let turns = if format == Format::Text { &self.texts } else { &self.exports };
-        let turn = turns.take(claims.holder()).await?;
-        let read = move |document: EncodedDocument| {
-            // The thread stays busy even if nobody waits for the answer any more.
-            let _turn = turn;
-            export::read(document.kind, &document.update, format)
-        };
-        self.export(id, read).await
     }
 
     /// Waits for a turn of work that takes a thread for a long time.
@@ -146,15 +131,6 @@ impl Service {
     /// [`CatalogError::Busy`] if too many wait already, or the turn does not come in time.
     pub async fn turn(&self, claims: &Claims) -> Result<Place, CatalogError> {
         self.exports.take(claims.holder()).await
-    }
-
-    /// The same for a [holder](Claims::holder) of a token.
-    ///
-    /// # Errors
-    ///
-    /// There is no turn in time.
-    pub async fn turn_of(&self, holder: Option<String>) -> Result<Place, CatalogError> {
-        self.exports.take(holder).await
     }
 
     /// Makes something of the current document, on another thread.
@@ -181,7 +157,7 @@ impl Service {
         task::spawn_blocking(move || make(document)).await.map_err(damaged)?.map_err(CatalogError::from)
     }
 
-    /// Returns kind and options of a document that [`Service::read`] finds. Loads nothing.
+    /// Returns kind and options of a document that [`Service::export`] finds. Loads nothing.
     ///
     /// # Errors
     ///

@@ -22,7 +22,7 @@ use crate::cli::{admin, backup};
 use crate::config::Settings;
 use crate::local_node::machine::Machine;
 use crate::local_node::{LocalNode, LocalNodeError};
-use crate::replica::calls::Programs;
+use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::{Health, HealthProblem};
 use crate::service::Service;
@@ -134,8 +134,8 @@ pub async fn run_until(
         tracing::error!("{damage}");
     }
     tracing::info!("Ready to accept connections on {address}");
-    let programs = Arc::new(Programs::new(service.clone()));
-    let router = http::router(programs.clone());
+    let replicas = Arc::new(Replicas::new(service.clone()));
+    let router = http::router(replicas.clone());
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
@@ -148,7 +148,7 @@ pub async fn run_until(
         never = keep_history(&service) => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
-        () = control::serve(programs, requests) => {}
+        () = control::serve(replicas, requests) => {}
     }
     service.directory.stop().await;
     check_all_saved(&service).await?;

@@ -12,7 +12,8 @@ use gtk::{gio, glib};
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::Kind;
-use rustidocs_files::prose::{self, Content, Format, Text};
+use rustidocs_files::Format;
+use rustidocs_files::prose::{self, Content, Text};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::Embed;
 use rustidocs_runtime::fs;
@@ -142,11 +143,11 @@ async fn ask_format(window: &adw::ApplicationWindow, title: &str) -> String {
         .modal(true)
         .heading(tr("Save as File"))
         .body(tr("Your edits are saved on the server as you type. A file is a copy."))
-        .default_response("markdown")
+        .default_response("bundle")
         .close_response("cancel")
         .build();
     let source = if rustidocs_markdown::is_markdown(title) { "_Markdown" } else { tr("_Text") };
-    let formats = [("pdf", "_PDF"), ("docx", "_Word (docx)"), ("html", "_HTML"), ("markdown", source)];
+    let formats = [("pdf", "_PDF"), ("docx", "_Word (docx)"), ("html", "_HTML"), ("bundle", source)];
     dialog.add_response("cancel", tr("_Cancel"));
     dialog.add_responses(&formats);
     let (to_us, answers) = relm4::channel();

@@ -1,9 +1,60 @@
-//! The replica of each document that the web app or the API is using.
+//! One live copy of each document that the web app, the API or a save is using
+//! (`docs/decisions/one-replica.md`).
+//!
+//! # Layout
+//!
+//! - [`registry`]: finds or starts the replica of a document. `task`: the task that owns it.
+//! - `content`: its document. `room_connection`: its link to the room. `presence`: who has it open.
+//! - [`view`]: spreadsheets in browsers. [`calls`]: API reads and writes. [`events`]: change events.
 
 pub mod calls;
+mod content;
 pub mod events;
-pub(crate) mod presence;
+mod presence;
 pub mod registry;
-pub mod room_connection;
-pub(crate) mod task;
+mod room_connection;
+mod task;
 pub mod view;
+
+use std::sync::Arc;
+
+use calls::queue::CallQueues;
+use calls::{Answer, Call, Problem};
+use registry::Registry;
+use shared::names::DocumentId;
+use view::pages::Pages;
+
+use crate::service::Service;
+
+/// The entry point for everything that needs the content of documents.
+#[derive(Debug)]
+pub struct Replicas {
+    /// The open replicas.
+    pub registry: Arc<Registry>,
+    /// The browser tabs that show spreadsheets.
+    pub(crate) pages: Pages,
+    calls: CallQueues,
+}
+
+impl Replicas {
+    /// Creates the entry point. From now on, saves take formula values from replicas.
+    pub fn new(service: Arc<Service>) -> Replicas {
+        Replicas { registry: Registry::new(service), pages: Pages::default(), calls: CallQueues::default() }
+    }
+
+    /// The service that the documents belong to.
+    pub fn service(&self) -> &Arc<Service> {
+        &self.registry.service
+    }
+
+    /// Executes an API call. The caller has checked permissions. A write that has started continues even if
+    /// the future is dropped.
+    ///
+    /// # Errors
+    ///
+    /// The [`Problem`] says why. Nothing was changed, unless its code is `unconfirmed`.
+    pub async fn call(&self, id: &DocumentId, call: Call) -> Result<Answer, Problem> {
+        let answer = self.calls.push(&self.registry, id, call)?;
+        answer.await.map_err(|_| Problem::unconfirmed("the request was interrupted"))?
+    }
+}

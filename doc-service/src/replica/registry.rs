@@ -1,149 +1,212 @@
-//! The sheets that are open in browsers. Finds the task of a sheet, or starts it.
+//! The open replicas. Finds the task of a document, or starts it.
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
-use rustidocs_document::Kind;
 use rustidocs_document::catalog::Found;
 use rustidocs_document::people::Author;
-use rustidocs_runtime::task;
+use rustidocs_document::{DocumentOptions, Kind};
+use rustidocs_runtime::task::spawn;
 use rustidocs_runtime::time::{Duration, timeout};
-use shared::limits::{SHEET_INBOX_MESSAGES_MAX, SHEETS_SHOWN_MAX};
+use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
 use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot};
 
-use super::task::{ToSheet, run};
-use super::view::pages::Pages;
+use super::calls::Problem;
+use super::content::Content;
+use super::events::Follower;
+use super::task::{self, Job, Reply, ToReplica};
+use super::view::browsers::FromBrowser;
 use super::view::request::{Numbered, RequestError};
 use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
 use crate::auth::Rights;
 use crate::auth::quota::QuotaPermit;
-use crate::runtime::outbox::CloseReason;
+use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
+use crate::store::export::WorkbookState;
 
-/// Time limit for opening a sheet while a browser waits.
-const OPEN_DEADLINE: Duration = Duration::from_secs(30);
+/// Time limit for a replica to respond, including the time to load it.
+const REPLY_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Attempts to reach a sheet. It may end after it was found and before it gets the message.
-const TRIES: usize = 5;
+/// How long a replica stays open after a save, so that the next save finds its formulas calculated.
+const KEPT_AFTER_SAVE: Duration = Duration::from_secs(60);
 
-/// The sheets that are open in browsers.
+/// The open replicas.
 #[derive(Debug)]
-pub struct OpenSheets {
-    service: Arc<Service>,
-    sheets: DashMap<DocumentId, mpsc::Sender<ToSheet>>,
-    /// The pages that show them.
-    pub(crate) pages: Pages,
+pub struct Registry {
+    pub(super) service: Arc<Service>,
+    replicas: DashMap<DocumentId, Replica>,
 }
 
-/// A browser's place at a sheet.
+/// A handle to the task of a replica. The replica stays open while a handle exists outside the registry.
+#[derive(Debug, Clone)]
+pub(super) struct Replica(mpsc::Sender<ToReplica>);
+
+/// One browser's connection to a spreadsheet.
 #[derive(Debug)]
-pub struct Place {
+pub struct Viewer {
     id: SheetClientId,
-    sheet: mpsc::Sender<ToSheet>,
+    replica: Replica,
     /// The messages for the browser.
     pub view_outbox: ViewOutbox,
 }
 
-impl Place {
-    /// Hands over a message of the browser, and waits until it was handled. Returns the time that this took.
-    /// If the sheet has ended, its outbox has the reason.
-    pub async fn ask(&self, asked: Numbered) -> Duration {
-        let (reply, took) = oneshot::channel();
-        let _ = self.sheet.send(ToSheet::Ask(self.id, Box::new(asked), reply)).await;
-        took.await.unwrap_or_default()
+impl Registry {
+    pub(super) fn new(service: Arc<Service>) -> Arc<Registry> {
+        let registry = Arc::new(Registry { service, replicas: DashMap::new() });
+        let weak = Arc::downgrade(&registry);
+        registry.service.live_workbooks.provide(move |id| {
+            let registry = weak.upgrade();
+            Box::pin(async move { registry?.state_for_save(&id).await })
+        });
+        registry
     }
 
-    /// Tells the browser that its message was not understood.
-    pub async fn refuse(&self, why: RequestError) {
-        let _ = self.sheet.send(ToSheet::Refuse(self.id, why)).await;
-    }
-
-    /// Changes the rights of the browser.
-    pub async fn allow(&self, rights: Rights) {
-        let _ = self.sheet.send(ToSheet::Allow(self.id, rights)).await;
-    }
-
-    /// Leaves the sheet. The permit is given back when others show it, or when it is closed.
-    pub async fn leave(&self, permit: QuotaPermit) {
-        let _ = self.sheet.send(ToSheet::Leave(self.id, permit)).await;
-    }
-}
-
-impl OpenSheets {
-    /// Makes the list without sheets.
-    pub fn new(service: Arc<Service>) -> OpenSheets {
-        OpenSheets { service, sheets: DashMap::new(), pages: Pages::default() }
-    }
-
-    /// The service to which the sheets belong.
-    pub fn service(&self) -> &Arc<Service> {
-        &self.service
-    }
-
-    /// Adds a browser to a sheet. Opens the sheet if necessary.
+    /// Adds a browser to a spreadsheet.
     ///
     /// # Errors
-    /// There is no such document, it is no sheet, or it cannot be opened now.
-    pub async fn join(
+    ///
+    /// The document does not exist, is not a spreadsheet, or cannot be opened right now.
+    pub async fn view(
         self: &Arc<Self>,
         id: &DocumentId,
         rights: Rights,
         author: Author,
-    ) -> Result<Place, CloseReason> {
+    ) -> Result<Viewer, CloseReason> {
         let found = self.service.catalog.find(id).await;
-        match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
-            Found::Document(meta) if meta.kind == Kind::Sheet => {}
-            Found::Document(_) => {
-                return Err(CloseReason::BadAddress("this document is not a sheet".into()));
-            }
+        let replica = match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
+            Found::Document(meta) if meta.kind == Kind::Sheet => self.start(id, meta.options())?,
+            Found::Document(_) => return Err(CloseReason::BadAddress("this document is not a sheet".into())),
             Found::Nothing | Found::Deleted => {
                 return Err(CloseReason::BadAddress("there is no such document".into()));
             }
-        }
-        for _ in 0..TRIES {
-            let sheet = self.sheet(id)?;
-            let (reply, answer) = oneshot::channel();
-            let asked = async {
-                sheet.send(ToSheet::Join(rights, author.clone(), reply)).await.ok()?;
-                answer.await.ok()
-            };
-            match timeout(OPEN_DEADLINE, asked).await {
-                Ok(Some(joined)) => {
-                    let (id, view_outbox) = joined?;
-                    return Ok(Place { id, sheet, view_outbox });
-                }
-                Ok(None) => self.forget(id, &sheet),
-                Err(_) => break,
-            }
-        }
-        Err(CloseReason::ClusterAway("the sheet cannot be opened".into()))
+        };
+        let join = |reply| ToReplica::Browser(FromBrowser::Join(rights, author, reply));
+        let (id, view_outbox) = replica.request(join).await?;
+        Ok(Viewer { id, replica, view_outbox })
     }
 
-    fn sheet(self: &Arc<Self>, id: &DocumentId) -> Result<mpsc::Sender<ToSheet>, CloseReason> {
-        let count = self.sheets.len();
-        match self.sheets.entry(id.clone()) {
-            Entry::Occupied(known) => Ok(known.get().clone()),
-            Entry::Vacant(_) if count >= SHEETS_SHOWN_MAX => Err(CloseReason::Full("open sheets")),
-            Entry::Vacant(place) => {
-                let (sheet, inbox) = mpsc::channel(SHEET_INBOX_MESSAGES_MAX);
-                let (sheets, id, own) = (self.clone(), id.clone(), sheet.downgrade());
-                task::spawn(async move {
-                    let forget = || {
-                        if let Some(own) = own.upgrade() {
-                            sheets.forget(&id, &own);
-                        }
-                    };
-                    run(&sheets.service, &id, inbox, forget).await;
+    /// Follows a document. The caller has checked permissions. Events resume after the one with the id
+    /// `after` if this service still has them, and otherwise start with the content.
+    ///
+    /// # Errors
+    ///
+    /// The document does not exist, cannot be loaded right now, or has too many followers.
+    pub async fn follow(
+        self: &Arc<Self>,
+        id: &DocumentId,
+        after: Option<String>,
+    ) -> Result<Follower, Problem> {
+        let (follower, replica) = (Follower(Outbox::new()), self.open(id).await?);
+        replica.request(|reply| ToReplica::Job(Job::Follow(follower.0.clone(), after), reply)).await?;
+        Ok(follower)
+    }
+
+    /// Returns the replica of a document if it is open.
+    pub(super) fn get(&self, id: &DocumentId) -> Option<Replica> {
+        self.replicas.get(id).map(|replica| replica.clone()).filter(|replica| !replica.0.is_closed())
+    }
+
+    /// Returns the replica of a document, opening it if necessary.
+    pub(super) async fn open(self: &Arc<Self>, id: &DocumentId) -> Result<Replica, Problem> {
+        match self.get(id) {
+            Some(replica) => Ok(replica),
+            None => Ok(self.start(id, self.service.options(id).await?)?),
+        }
+    }
+
+    async fn state_for_save(self: &Arc<Self>, id: &DocumentId) -> Option<(u64, WorkbookState)> {
+        // A save can do without a replica, so it leaves room for browsers.
+        let replica =
+            if self.replicas.len() < REPLICAS_MAX / 2 { self.open(id).await.ok()? } else { self.get(id)? };
+        let _ = replica.0.try_send(ToReplica::KeepOpen(KEPT_AFTER_SAVE));
+        let state = replica.inspect(|content| {
+            Some((content.document().revision().ok()?, content.sheet()?.state(Default::default())))
+        });
+        state.await.ok()?
+    }
+
+    fn start(self: &Arc<Self>, id: &DocumentId, options: DocumentOptions) -> Result<Replica, CloseReason> {
+        let is_full = self.replicas.len() >= REPLICAS_MAX;
+        match self.replicas.entry(id.clone()) {
+            Entry::Occupied(known) if !known.get().0.is_closed() => Ok(known.get().clone()),
+            Entry::Vacant(_) if is_full => Err(CloseReason::Full("open documents")),
+            entry => {
+                let (sender, inbox) = mpsc::channel(SHEET_INBOX_MESSAGES_MAX);
+                let (registry, id) = (self.clone(), id.clone());
+                spawn(async move {
+                    // The check holds the map's lock, so nobody can get a handle to a replica that is
+                    // closing.
+                    let is_unused = |_: &_, replica: &Replica| replica.0.strong_count() == 1;
+                    let retire = || registry.replicas.remove_if(&id, is_unused).is_some();
+                    task::run(&registry.service, &id, options, inbox, retire).await;
+                    registry.replicas.remove_if(&id, |_, replica| replica.0.is_closed());
                 });
-                Ok(place.insert(sheet).clone())
+                Ok(entry.insert(Replica(sender)).clone())
             }
         }
     }
+}
 
-    fn forget(&self, id: &DocumentId, sheet: &mpsc::Sender<ToSheet>) {
-        self.sheets.remove_if(id, |_, known| known.same_channel(sheet));
+impl Replica {
+    /// Runs a function on the current content. Browsers wait meanwhile.
+    pub(super) async fn inspect<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&mut Content) -> T + Send + 'static,
+    ) -> Result<T, CloseReason> {
+        let (sender, result) = oneshot::channel();
+        self.run(Job::Inspect(Box::new(move |content| _ = sender.send(read(content))))).await?;
+        result.await.map_err(|_| CloseReason::reloading())
+    }
+
+    /// Makes sure that later reads include a saved edit. The room may confirm an edit before relaying it.
+    pub(super) async fn include(&self, update: Bytes, author: Author) -> Result<(), CloseReason> {
+        self.run(Job::Include(update, author)).await
+    }
+
+    async fn run(&self, job: Job) -> Result<(), CloseReason> {
+        self.request(|reply| ToReplica::Job(job, reply)).await
+    }
+
+    async fn request<T>(&self, message: impl FnOnce(Reply<T>) -> ToReplica) -> Result<T, CloseReason> {
+        let (reply, response) = oneshot::channel();
+        let exchange = async {
+            let _ = self.0.send(message(reply)).await;
+            response.await.map_err(|_| CloseReason::reloading())?
+        };
+        let late = |_| CloseReason::ClusterAway("the document did not open in time".into());
+        timeout(REPLY_DEADLINE, exchange).await.map_err(late)?
+    }
+}
+
+impl Viewer {
+    /// Sends a request of the browser and waits until it is handled. Returns how long handling it took. If
+    /// the replica has closed, the outbox has the reason.
+    pub async fn ask(&self, request: Numbered) -> Duration {
+        let (reply, took) = oneshot::channel();
+        self.send(FromBrowser::Request(self.id, Box::new(request), reply)).await;
+        took.await.unwrap_or_default()
+    }
+
+    /// Reports to the browser that its message was invalid.
+    pub async fn refuse(&self, error: RequestError) {
+        self.send(FromBrowser::Invalid(self.id, error)).await;
+    }
+
+    /// Changes the permissions of the browser.
+    pub async fn allow(&self, rights: Rights) {
+        self.send(FromBrowser::Allow(self.id, rights)).await;
+    }
+
+    /// Leaves the spreadsheet. The last browser's permit is held for as long as the replica waits for it.
+    pub async fn leave(self, permit: QuotaPermit) {
+        self.send(FromBrowser::Leave(self.id, permit)).await;
+    }
+
+    async fn send(&self, message: FromBrowser) {
+        let _ = self.replica.0.send(ToReplica::Browser(message)).await;
     }
 }

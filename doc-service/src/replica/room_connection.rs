@@ -7,22 +7,34 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use rustidocs_document::people::Author;
-use rustidocs_document::validate;
+use rustidocs_document::update::Update;
+use rustidocs_document::{BadUpdate, Document, validate};
 use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::limits::{PIECE_BYTES, SHEET_OUTGOING_MAX};
 use shared::names::DocumentId;
+use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
 use crate::room::long_edit::LongEdit;
 use crate::room::registry::Membership;
+use crate::room::save::load::Size;
+use crate::room::size::NO_MEMORY;
 use crate::room::{Edit, Question, Request};
 use crate::runtime::outbox::{CloseReason, Extras, Frame, Outbox, Waiting};
 use crate::service::Service;
+use crate::store::memory::Reservation;
+
+/// Time limit for the document to arrive from its room, and for an edit to be saved.
+pub(super) const ROOM_DEADLINE: Duration = Duration::from_secs(20);
+
+/// Pause before rejoining the room.
+const REJOIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// A message to the room.
 #[derive(Debug)]
-pub enum Outgoing {
+pub(super) enum Outgoing {
     /// An edit with its author. It is counted by the room.
     Edit(Bytes, Author),
     /// The edits that the room lacks. They may be by several authors, so they have none.
@@ -35,27 +47,121 @@ pub enum Outgoing {
 
 /// A membership, for as long as the room is open.
 #[derive(Debug)]
-pub struct RoomConnection {
+pub(super) struct RoomConnection {
     outbox: Outbox,
     /// Counts answers to pings, so that the room knows that the replica is alive.
     received: Arc<AtomicU64>,
     to_room: mpsc::Sender<Outgoing>,
 }
 
+/// A message from the room.
+#[derive(Debug)]
+pub(super) enum RoomEvent {
+    /// An edit with its encoded author, which is empty if unknown.
+    Edit {
+        update: Bytes,
+        author: Bytes,
+    },
+    /// The edits that the copy was missing when it joined.
+    Missed(Bytes),
+    /// The room asks for the edits that this state vector lacks.
+    SyncRequest(StateVector),
+    Awareness(Bytes),
+    AwarenessQuery,
+    /// This many edits from this connection are saved.
+    Saved(u64),
+}
+
+/// A copy of a document that was just loaded.
+pub(super) struct Loaded<T> {
+    pub(super) document: T,
+    pub(super) connection: RoomConnection,
+    pub(super) memory: ReplicaMemory,
+    /// The other messages that have arrived so far.
+    pub(super) events: Vec<RoomEvent>,
+}
+
+/// The share of one copy in the memory budget.
+pub(super) struct ReplicaMemory {
+    reservation: Reservation,
+    /// Weight at the last measurement, bytes.
+    measured: usize,
+    /// Upper bound on the weight that edits have added since, bytes.
+    added: usize,
+}
+
+/// Joins the room and decodes its document on another thread.
+pub(super) async fn load<T: Send + 'static>(
+    service: &Service,
+    id: &DocumentId,
+    decode: impl FnOnce(&[u8]) -> Result<T, BadUpdate> + Send + 'static,
+) -> Result<Loaded<T>, CloseReason> {
+    let connection = RoomConnection::join(service, id, StateVector::new()).await?;
+    let late = |_| CloseReason::ClusterAway("the document did not arrive in time".into());
+    let (state, events) = timeout(ROOM_DEADLINE, connection.first_state()).await.map_err(late)??;
+    let mut reservation = service.memory.reserve();
+    let decoding = task::spawn_blocking(move || {
+        let measured = weigh(&state);
+        if !reservation.try_resize(measured) {
+            return Err(NO_MEMORY);
+        }
+        let document = decode(&state).map_err(|error| CloseReason::Damaged(error.to_string()))?;
+        Ok((document, ReplicaMemory { reservation, measured, added: 0 }))
+    });
+    let (document, memory) = decoding.await.map_err(|error| CloseReason::Damaged(error.to_string()))??;
+    Ok(Loaded { document, connection, memory, events })
+}
+
+/// Joins the room again after a pause, for a copy that has the edits in `known`.
+pub(super) async fn rejoin(
+    service: &Service,
+    id: &DocumentId,
+    known: StateVector,
+) -> Result<RoomConnection, CloseReason> {
+    sleep(REJOIN_PAUSE).await;
+    RoomConnection::join(service, id, known).await
+}
+
+fn weigh(state: &[u8]) -> usize {
+    Update::measure(state).map_or(0, |(weight, _)| weight.own)
+}
+
+impl ReplicaMemory {
+    pub(super) fn weight(&self) -> usize {
+        (self.measured + self.added).min(self.reservation.memory().load_max())
+    }
+
+    /// Accounts for an update that was applied.
+    pub(super) fn grow(&mut self, update: &[u8]) {
+        self.added += Size::of_entry(update).weight;
+        self.reservation.resize(self.weight());
+    }
+
+    /// Returns whether the estimate may be far too high, because edits often replace content.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.added > self.measured / 4
+    }
+
+    /// Measures the document again if the estimate is outdated.
+    pub(super) fn refresh(&mut self, document: &Document) {
+        if self.is_outdated()
+            && let Ok(state) = document.encode_since(&StateVector::new())
+        {
+            (self.measured, self.added) = (weigh(&state).max(document.least_weight()), 0);
+            self.reservation.resize(self.weight());
+        }
+    }
+}
+
 impl RoomConnection {
-    /// Joins the room, and asks for all edits that `known` lacks.
-    ///
-    /// # Errors
-    ///
-    /// The document cannot be opened, or has no place for another client.
-    pub async fn join(
+    /// Joins the room and requests all edits that `known` lacks.
+    async fn join(
         service: &Service,
         id: &DocumentId,
         known: StateVector,
-        extras: Extras,
     ) -> Result<RoomConnection, CloseReason> {
         let received = Arc::new(AtomicU64::new(0));
-        let outbox = Outbox::with(extras, received.clone());
+        let outbox = Outbox::with(Extras::Authors, received.clone());
         let member = service.directory.join(id, outbox.clone(), true).await?;
         let (to_room, requests) = mpsc::channel(SHEET_OUTGOING_MAX);
         task::spawn(hand_over(member, requests, outbox.clone()));
@@ -68,61 +174,72 @@ impl RoomConnection {
         Ok(connection)
     }
 
-    /// Waits for messages of the room. It is cancel safe.
-    pub async fn next(&self) -> Waiting {
-        self.outbox.wait().await
+    /// Waits for messages from the room. It is cancel safe.
+    pub(super) async fn receive(&self) -> Result<Vec<RoomEvent>, CloseReason> {
+        match self.outbox.wait().await {
+            Waiting::Frames(frames) => {
+                Ok(frames.into_iter().filter_map(|frame| self.decode(frame)).collect())
+            }
+            Waiting::Close(reason) => Err(reason),
+        }
+    }
+
+    fn decode(&self, frame: Frame) -> Option<RoomEvent> {
+        let Frame::Message(payload) = frame else {
+            self.received.fetch_add(1, Ordering::Relaxed);
+            return None;
+        };
+        let (message, author) = split_author(&payload);
+        let message = Message::decode_long(message)
+            .inspect_err(|error| tracing::warn!(%error, "invalid message from a room"));
+        Some(match message.ok()? {
+            Message::Update(update) => {
+                RoomEvent::Edit { update: payload.slice_ref(update), author: payload.slice_ref(author) }
+            }
+            Message::SyncStep2(update) => RoomEvent::Missed(payload.slice_ref(update)),
+            Message::SyncStep1(known) => RoomEvent::SyncRequest(StateVector::decode(known).ok()?),
+            Message::Awareness(update) => RoomEvent::Awareness(payload.slice_ref(update)),
+            Message::QueryAwareness => RoomEvent::AwarenessQuery,
+            Message::Saved { edits, .. } => RoomEvent::Saved(edits),
+            // Permissions are checked on each client's own connection.
+            Message::PermissionDenied(_) | Message::Access(_) | Message::Stateless { .. } => return None,
+        })
     }
 
     /// Waits for the whole document. Returns it with the other messages that have arrived.
-    ///
-    /// # Errors
-    ///
-    /// The room has closed the connection.
-    pub async fn first_state(&self) -> Result<(Bytes, VecDeque<Frame>), CloseReason> {
-        let mut others = VecDeque::new();
+    async fn first_state(&self) -> Result<(Bytes, Vec<RoomEvent>), CloseReason> {
+        let mut others = Vec::new();
         loop {
-            let mut frames = match self.next().await {
-                Waiting::Frames(frames) => frames,
-                Waiting::Close(reason) => return Err(reason),
-            };
-            while let Some(frame) = frames.pop_front() {
-                if let Frame::Message(message) = &frame {
-                    match Message::decode_long(message) {
-                        Ok(Message::SyncStep2(update)) => {
-                            others.extend(frames);
-                            return Ok((message.slice_ref(update), others));
-                        }
-                        // The replica is empty, so it has nothing that the room lacks.
-                        Ok(Message::SyncStep1(_)) => continue,
-                        _ => {}
+            let mut events = self.receive().await?.into_iter();
+            while let Some(event) = events.next() {
+                match event {
+                    RoomEvent::Missed(state) => {
+                        return Ok((state, others.into_iter().chain(events).collect()));
                     }
+                    // An empty copy has nothing that the room lacks.
+                    RoomEvent::SyncRequest(_) => {}
+                    other => others.push(other),
                 }
-                others.push_back(frame);
             }
         }
     }
 
-    /// Sends a message, when the queue to the room has a place. If the room is gone, [`RoomConnection::next`]
-    /// tells that.
-    pub async fn push(&self, outgoing: Outgoing) {
+    /// Sends a message, when the queue to the room has a place. If the room is gone,
+    /// [`RoomConnection::receive`] tells that.
+    pub(super) async fn push(&self, outgoing: Outgoing) {
         let _ = self.to_room.send(outgoing).await;
     }
 
-    /// Shows the room that the replica is alive.
-    pub fn answer_ping(&self) {
-        self.received.fetch_add(1, Ordering::Relaxed);
-    }
-
-    /// Waits until a message can be sent. If the room is gone, it waits for ever: [`RoomConnection::next`]
+    /// Waits until a message can be sent. If the room is gone, it waits for ever: [`RoomConnection::receive`]
     /// tells that.
-    pub async fn ready(&self) {
+    pub(super) async fn ready(&self) {
         if self.to_room.reserve().await.is_err() {
             std::future::pending::<()>().await;
         }
     }
 
     /// Sends messages, in order, until the queue to the room is full.
-    pub fn send(&self, outgoing: &mut VecDeque<Outgoing>) {
+    pub(super) fn send(&self, outgoing: &mut VecDeque<Outgoing>) {
         while let Ok(permit) = self.to_room.try_reserve()
             && let Some(next) = outgoing.pop_front()
         {

@@ -1,105 +1,98 @@
-//! The task of one sheet: connects its state with the room of the document, with the evaluator and with the
-//! browsers.
+//! The task that owns one replica. It connects the document with its room, browsers, readers and followers.
 
 use std::collections::VecDeque;
+use std::future::pending;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_calc::EvaluatorClient;
+use rustidocs_document::DocumentOptions;
 use rustidocs_document::people::Author;
-use rustidocs_runtime::rng;
+use rustidocs_document::text::Delta;
+use rustidocs_document::update::{Bounds, Pieces};
 use rustidocs_runtime::task::{self, JoinHandle};
-use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, sleep, timeout};
-use rustidocs_sheet::SheetDocument;
-use shared::limits::VALUES_WAIT_SECONDS_MAX;
+use rustidocs_runtime::time::{Duration, Instant, sleep_until};
+use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
 use shared::names::DocumentId;
-use shared::protocol::lib0::NUMBER_MAX;
-use shared::protocol::{Message, StateVector};
+use shared::protocol::StateVector;
 use tokio::sync::{Notify, mpsc, oneshot};
 
-use super::view::request::{Numbered, RequestError};
-use super::view::session::{SheetClientId, SheetSession};
-use super::view::view_outbox::ViewOutbox;
-use crate::auth::Rights;
-use crate::auth::quota::QuotaPermit;
-use crate::replica::room_connection::{Outgoing, RoomConnection};
+use super::content::{Content, Merged};
+use super::events::feed::Feed;
+use super::room_connection::{Loaded, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin};
+use super::view::browsers::{Browsers, FromBrowser};
 use crate::room::Request;
 use crate::room::request::NOTHING;
-use crate::runtime::outbox::{CloseReason, Extras, Frame, Waiting};
+use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
+use crate::store::memory;
 
-/// Interval at which selections are announced and time limits are checked.
+/// Interval at which selections are announced and time limits are checked while browsers are active.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The same interval while nothing happens, and the time after which it holds.
+/// The same interval otherwise, and the inactivity after which it applies.
 const QUIET_TICK: Duration = Duration::from_secs(1);
 const QUIET_AFTER: Duration = Duration::from_secs(5);
 
-/// Time limit for the document to arrive from its room.
-const LOAD_DEADLINE: Duration = Duration::from_secs(20);
+/// Time after which the remaining updates of a batch are applied together, whoever wrote them.
+const ATTRIBUTION_BUDGET: Duration = Duration::from_secs(1);
 
-/// Time for which a sheet without browsers stays open. Somebody who loads the page again finds it.
-const IDLE_AFTER: Duration = Duration::from_secs(10);
-
-/// Time for which a sheet without browsers tries to save its last edits.
-const UNSAVED_KEPT: Duration = Duration::from_secs(600);
-
-/// Pause before the room is joined again.
-const REJOIN_PAUSE: Duration = Duration::from_secs(1);
-
-/// Time for which view updates are made before the next messages of browsers are handled.
-const SHOWING: Duration = Duration::from_millis(20);
-
-/// Most messages of browsers that are handled before the next view updates are made.
+/// Maximum number of messages that are handled between view updates.
 const BATCH_MESSAGES: usize = 32;
 
-/// A message to the task of a sheet.
-#[derive(Debug)]
-pub(crate) enum ToSheet {
-    /// A browser joins.
-    Join(Rights, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
-    /// A message of a browser. The answer is the time that it took.
-    Ask(SheetClientId, Box<Numbered>, oneshot::Sender<Duration>),
-    /// The rights of a browser have changed.
-    Allow(SheetClientId, Rights),
-    /// A browser sent something that is not understood.
-    Refuse(SheetClientId, RequestError),
-    /// A browser has left. The last one leaves its permit here.
-    Leave(SheetClientId, QuotaPermit),
+pub(super) type Reply<T> = oneshot::Sender<Result<T, CloseReason>>;
+
+/// A message to the task.
+pub(super) enum ToReplica {
+    Browser(FromBrowser),
+    Job(Job, Reply<()>),
+    /// Keeps the replica open for this long, even if nobody holds a handle.
+    KeepOpen(Duration),
 }
 
-/// Reasons why a sheet ends.
-enum End {
-    /// No browser shows it.
-    Idle,
-    /// The browsers get this close reason.
-    Closed(CloseReason),
+/// Work that needs the current content. Unlike browsers, it waits while the replica is out of date.
+pub(super) enum Job {
+    Inspect(Box<dyn FnOnce(&mut Content) + Send>),
+    /// Adds a follower, which last received the event with this id.
+    Follow(Outbox, Option<String>),
+    /// Applies a saved edit.
+    Include(Bytes, Author),
 }
 
-/// Runs as long as browsers show the sheet. Calls `forget` before it closes the inbox, so that the next
-/// browser opens the sheet again.
-pub(crate) async fn run(
+/// Runs until the replica fails, or until it is idle and `retire` agrees.
+pub(super) async fn run(
     service: &Arc<Service>,
     id: &DocumentId,
-    mut inbox: mpsc::Receiver<ToSheet>,
-    forget: impl FnOnce(),
+    options: DocumentOptions,
+    mut inbox: mpsc::Receiver<ToReplica>,
+    retire: impl Fn() -> bool,
 ) {
-    let end = match Actor::open(service.clone(), id.clone()).await {
-        Ok(mut actor) => {
-            let end = actor.serve(&mut inbox).await;
-            if let End::Closed(reason) = &end {
-                tracing::info!(document = %id, %reason, "a sheet is closed");
-                actor.session.close_all(reason);
+    let served = async {
+        let (mut actor, mut wake) = Actor::open(service.clone(), id.clone(), options).await?;
+        loop {
+            let (is_tick, weight) = (matches!(wake, Wake::Tick), actor.weight_of(&wake));
+            let handled = memory::work(weight, move || (actor.handle(wake), actor)).await;
+            let result;
+            (result, actor) = handled.map_err(|_| CloseReason::reloading())?;
+            if let Err(reason) = result {
+                // Clients that reconnect immediately must get a new replica.
+                inbox.close();
+                actor.close(&reason);
+                return Err(reason);
             }
-            end
+            if is_tick && inbox.is_empty() && actor.is_idle() && retire() {
+                return Ok(());
+            }
+            wake = actor.next(&mut inbox).await;
         }
-        Err(reason) => End::Closed(reason),
     };
-    forget();
+    let Err(reason) = served.await else { return };
+    tracing::info!(document = %id, %reason, "closed a replica");
     inbox.close();
     while let Some(message) = inbox.recv().await {
-        if let (ToSheet::Join(.., reply), End::Closed(reason)) = (message, &end) {
-            let _ = reply.send(Err(reason.clone()));
+        match message {
+            ToReplica::Browser(FromBrowser::Join(.., reply)) => _ = reply.send(Err(reason.clone())),
+            ToReplica::Job(_, reply) => _ = reply.send(Err(reason.clone())),
+            _ => {}
         }
     }
 }
@@ -107,325 +100,341 @@ pub(crate) async fn run(
 struct Actor {
     service: Arc<Service>,
     id: DocumentId,
-    session: SheetSession,
+    content: Content,
+    memory: ReplicaMemory,
     membership: Membership,
-    /// Messages for which the queue to the room has no place yet.
+    /// False from losing the room until it has sent the missed edits.
+    is_current: bool,
+    /// Messages that do not fit into the queue to the room yet.
     outgoing: VecDeque<Outgoing>,
-    /// Requests that wait for values. A browser has at most one, and its further messages wait behind it.
-    deferred: Vec<Deferred>,
-    /// Notified when there are new values of formulas.
+    browsers: Browsers,
+    feed: Option<Feed>,
+    jobs: VecDeque<(Job, Reply<()>)>,
+    /// Notified when formulas have new values.
     computed: Arc<Notify>,
-    /// Notified when a browser has taken its message.
-    taken: Arc<Notify>,
     opened_at: Instant,
-    unused_since: Instant,
-    /// Permit of the last browser, until another one comes.
-    last_permit: Option<QuotaPermit>,
-    /// The browser that got the last view update. The next one goes on after it.
-    last_shown: Option<SheetClientId>,
+    active_at: Instant,
+    ticked_at: Instant,
+    open_until: Instant,
 }
 
-/// A request of a browser that was not carried out yet.
-struct Deferred {
-    client: SheetClientId,
-    asked: Numbered,
-    reply: oneshot::Sender<Duration>,
-    /// The last change before the request. Later ones are not awaited, or people who type all the time would
-    /// keep it waiting for good.
-    generation: u64,
-    since: Instant,
-}
-
-/// The way to the room.
 enum Membership {
     Joined {
         connection: RoomConnection,
-        /// Number of edits before the first one on this link. `None` until the room has got what it lacked.
-        /// Edits before that are part of the answer.
+        /// Number of edits before the first one on this connection. `None` until the room has been sent what
+        /// it was missing, which includes those edits.
         before: Option<u64>,
     },
     Joining(JoinHandle<Result<RoomConnection, CloseReason>>),
 }
 
 enum Wake {
-    Room(Waiting),
-    Joined(Result<RoomConnection, CloseReason>),
+    Room(Vec<RoomEvent>),
+    Joined(RoomConnection),
+    Lost(CloseReason),
+    FeedFailed(CloseReason),
     Computed,
-    Asked(Vec<ToSheet>),
+    Messages(Vec<ToReplica>),
     Tick,
-    /// A browser, or the queue to the room, has a free place.
-    Free,
+    /// A browser, the feed or the room is ready for more.
+    Ready,
 }
 
 impl Actor {
-    async fn open(service: Arc<Service>, id: DocumentId) -> Result<Actor, CloseReason> {
-        let connection = RoomConnection::join(&service, &id, StateVector::new(), Extras::None).await?;
-        let late = |_| CloseReason::ClusterAway("the document did not arrive in time".into());
-        let (update, rest) = timeout(LOAD_DEADLINE, connection.first_state()).await.map_err(late)??;
-        let (computed, bytes) = (Arc::new(Notify::new()), update.len());
-        // It must be random, as two replicas must never have the same one.
-        let client = rng::random_u64() & NUMBER_MAX;
-        let loaded = task::spawn_blocking(move || SheetDocument::load(client, &update)).await;
-        let damaged = |error: &dyn std::error::Error| CloseReason::Damaged(error.to_string());
-        let document = loaded.map_err(|error| damaged(&error))?.map_err(|error| damaged(&error))?;
-        let wakes = computed.clone();
-        let evaluator = EvaluatorClient::spawn(move || wakes.notify_one());
-        let evaluator = evaluator.inspect_err(|error| tracing::error!(%error, "no thread for formulas")).ok();
+    async fn open(
+        service: Arc<Service>,
+        id: DocumentId,
+        options: DocumentOptions,
+    ) -> Result<(Box<Actor>, Wake), CloseReason> {
+        let computed = Arc::new(Notify::new());
+        let notify = computed.clone();
+        let Loaded { document, connection, memory, events } =
+            load(&service, &id, move |state| Content::load(options, state, notify)).await?;
         let now = Instant::now();
-        let mut actor = Actor {
-            session: SheetSession::new(document, bytes, evaluator),
-            membership: Membership::Joined { connection, before: Some(0) },
-            outgoing: VecDeque::new(),
-            deferred: Vec::new(),
-            computed,
-            taken: Arc::default(),
-            opened_at: now,
-            unused_since: now,
-            last_permit: None,
-            last_shown: None,
+        let actor = Actor {
             service,
             id,
+            content: document,
+            memory,
+            membership: Membership::Joined { connection, before: Some(0) },
+            is_current: true,
+            outgoing: VecDeque::new(),
+            browsers: Browsers::default(),
+            feed: None,
+            jobs: VecDeque::new(),
+            computed,
+            opened_at: now,
+            active_at: now,
+            ticked_at: now,
+            open_until: now,
         };
-        actor.hear(rest);
-        Ok(actor)
+        Ok((actor.into(), Wake::Room(events)))
     }
 
-    async fn serve(&mut self, inbox: &mut mpsc::Receiver<ToSheet>) -> End {
-        let mut ticks = interval(TICK);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut busy_at = Instant::now();
-        loop {
-            let waits = !self.outgoing.is_empty();
-            let membership = &mut self.membership;
-            let room = async {
-                match membership {
-                    Membership::Joined { connection, .. } => tokio::select! {
-                        biased;
-                        waiting = connection.next() => Wake::Room(waiting),
-                        () = connection.ready(), if waits => Wake::Free,
-                    },
-                    Membership::Joining(joining) => Wake::Joined(
-                        joining
-                            .await
-                            .unwrap_or_else(|error| Err(CloseReason::ClusterAway(error.to_string()))),
-                    ),
-                }
-            };
-            let wake = tokio::select! {
-                biased;
-                wake = room => wake,
-                _ = ticks.tick() => Wake::Tick,
-                () = self.computed.notified() => Wake::Computed,
-                messages = batch(inbox), if !waits => Wake::Asked(messages),
-                () = self.taken.notified() => Wake::Free,
-            };
-            let is_quiet = busy_at.elapsed() >= QUIET_AFTER;
-            match wake {
-                Wake::Tick if is_quiet => ticks.reset_after(QUIET_TICK),
-                Wake::Tick => {}
-                _ => {
-                    busy_at = Instant::now();
-                    if is_quiet {
-                        ticks.reset();
-                    }
+    async fn next(&mut self, inbox: &mut mpsc::Receiver<ToReplica>) -> Wake {
+        let is_active = self.active_at.elapsed() < QUIET_AFTER && self.is_needed_by_browsers();
+        let (is_congested, mut messages) = (!self.outgoing.is_empty(), Vec::new());
+        let room = async {
+            match &mut self.membership {
+                Membership::Joined { connection, .. } => tokio::select! {
+                    biased;
+                    events = connection.receive() => events.map(Wake::Room),
+                    () = connection.ready(), if is_congested => Ok(Wake::Ready),
+                },
+                Membership::Joining(joining) => {
+                    joining.await.map_err(|_| CloseReason::reloading())?.map(Wake::Joined)
                 }
             }
-            if let Err(end) = self.handle(wake) {
-                return end;
+        };
+        let feed = async {
+            match &mut self.feed {
+                Some(feed) => feed.advance().await,
+                None => pending().await,
             }
-            self.hand_over();
-            self.show();
+        };
+        // The room comes before the inbox, so a read sees every edit that was relayed before it.
+        tokio::select! {
+            biased;
+            sent = feed => sent.map_or_else(Wake::FeedFailed, |()| Wake::Ready),
+            wake = room => wake.unwrap_or_else(Wake::Lost),
+            () = sleep_until(self.ticked_at + if is_active { TICK } else { QUIET_TICK }) => Wake::Tick,
+            () = self.computed.notified() => Wake::Computed,
+            1.. = inbox.recv_many(&mut messages, BATCH_MESSAGES), if !is_congested => Wake::Messages(messages),
+            () = self.browsers.drained.notified() => Wake::Ready,
         }
     }
 
-    fn handle(&mut self, wake: Wake) -> Result<(), End> {
+    /// Returns the weight of the document if handling `wake` may read all of it, and otherwise 0.
+    fn weight_of(&self, wake: &Wake) -> usize {
+        let reads_all = match wake {
+            Wake::Messages(messages) => messages.iter().any(|it| matches!(it, ToReplica::Job(..))),
+            Wake::Room(_) => self.feed.is_some() || !self.jobs.is_empty(),
+            Wake::Tick => self.memory.is_outdated(),
+            _ => false,
+        };
+        if reads_all { self.memory.weight() } else { 0 }
+    }
+
+    fn handle(&mut self, wake: Wake) -> Result<(), CloseReason> {
+        if !matches!(wake, Wake::Tick) {
+            self.active_at = Instant::now();
+        }
         match wake {
-            Wake::Room(Waiting::Frames(frames)) => self.hear(frames),
-            Wake::Room(Waiting::Close(reason)) => self.lost(reason)?,
-            Wake::Joined(Ok(connection)) => self.membership = Membership::Joined { connection, before: None },
-            Wake::Joined(Err(reason)) => self.lost(reason)?,
-            Wake::Computed => self.session.computed(),
-            Wake::Asked(messages) => messages.into_iter().for_each(|message| self.ask(message)),
-            Wake::Tick => self.tick()?,
-            Wake::Free => {}
+            Wake::Room(events) => self.receive(events)?,
+            Wake::Joined(connection) => self.membership = Membership::Joined { connection, before: None },
+            Wake::Lost(reason) => self.rejoin(reason)?,
+            Wake::FeedFailed(reason) => self.feed.take().into_iter().for_each(|feed| feed.close(&reason)),
+            Wake::Computed => self.content.sheet().into_iter().for_each(|session| session.computed()),
+            Wake::Messages(messages) => messages.into_iter().try_for_each(|message| self.accept(message))?,
+            Wake::Tick => self.tick(),
+            Wake::Ready => {}
         }
-        std::mem::take(&mut self.deferred).into_iter().for_each(|request| self.carry_out(request));
-        if self.session.is_broken() {
-            return Err(End::Closed(CloseReason::ClusterAway("the sheet is being reloaded".into())));
+        self.run_requests()?;
+        let now_ms = self.now_ms();
+        if let Some(session) = self.content.sheet() {
+            if session.is_broken() {
+                return Err(CloseReason::reloading());
+            }
+            session.list_people(now_ms);
+        }
+        if let Membership::Joined { connection, before: Some(_) } = &self.membership {
+            connection.send(&mut self.outgoing);
+        }
+        self.content.sheet().into_iter().for_each(|session| self.browsers.show(session));
+        self.run_jobs()
+    }
+
+    fn accept(&mut self, message: ToReplica) -> Result<(), CloseReason> {
+        match message {
+            ToReplica::Browser(message) => {
+                if let Some(session) = self.content.sheet() {
+                    self.browsers.receive(session, message);
+                }
+                self.run_requests()?;
+            }
+            ToReplica::Job(_, reply) if self.jobs.len() >= PROGRAM_WAITING_MAX => {
+                let _ = reply.send(Err(CloseReason::Full("requests for this document")));
+            }
+            ToReplica::Job(job, reply) => self.jobs.push_back((job, reply)),
+            ToReplica::KeepOpen(time) => self.open_until = Instant::now() + time,
         }
         Ok(())
     }
 
-    fn ask(&mut self, message: ToSheet) {
-        match message {
-            ToSheet::Join(rights, author, reply) => {
-                let view_outbox = ViewOutbox::new(self.taken.clone());
-                let joined = self.session.join(view_outbox.clone(), rights, author);
-                let id = joined.as_ref().ok().copied();
-                self.last_permit = None;
-                if let (Err(_), Some(id)) = (reply.send(joined.map(|id| (id, view_outbox))), id) {
-                    // The browser left while it waited.
-                    self.session.leave(id);
-                }
-            }
-            ToSheet::Ask(client, asked, reply) => {
-                let asked = *asked;
-                let generation = self.session.generation();
-                self.carry_out(Deferred { client, asked, reply, generation, since: Instant::now() });
-            }
-            ToSheet::Allow(client, rights) => self.session.allow(client, rights),
-            ToSheet::Refuse(client, why) => self.session.conclude(client, 0, Err(why)),
-            ToSheet::Leave(client, permit) => {
-                self.session.leave(client);
-                self.unused_since = Instant::now();
-                self.last_permit = Some(permit).filter(|_| self.session.is_unused());
+    /// Runs the requests of browsers and queues their edits. While the room is unavailable, the edits exist
+    /// only in the replica.
+    fn run_requests(&mut self) -> Result<(), CloseReason> {
+        while let Some(session) = self.content.sheet()
+            && self.browsers.run_next(session)
+        {
+            let edits = session.take_edits();
+            let Some((_, author)) = edits.first() else { continue };
+            self.notify_followers(Some(author.clone()), Vec::new())?;
+            edits.iter().for_each(|(update, _)| self.memory.grow(update));
+            if self.is_joined() {
+                self.outgoing
+                    .extend(edits.into_iter().map(|(update, author)| Outgoing::Edit(update, author)));
             }
         }
+        Ok(())
     }
 
-    /// Carries out a request, or keeps it until the values that it needs are computed.
-    fn carry_out(&mut self, request: Deferred) {
-        let begun = Instant::now();
-        if !request.asked.request.needs_values() || self.session.has_computed(request.generation) {
-            self.session.ask(request.client, request.asked);
-        } else if request.since.elapsed().as_secs() >= VALUES_WAIT_SECONDS_MAX {
-            self.session.conclude(request.client, request.asked.n, Err(RequestError::Computing));
-        } else {
-            return self.deferred.push(request);
+    fn run_jobs(&mut self) -> Result<(), CloseReason> {
+        // An included edit can depend on edits that the room has yet to relay.
+        while self.is_current
+            && self.content.document().waiting().next().is_none()
+            && let Some((job, reply)) = self.jobs.pop_front()
+        {
+            let mut result = Ok(());
+            match job {
+                Job::Inspect(read) => read(&mut self.content),
+                Job::Follow(follower, after) => {
+                    let feed = match &mut self.feed {
+                        Some(feed) => feed,
+                        none => none.insert(Feed::new(self.content.snapshot()?)),
+                    };
+                    result = feed.follow(follower, after.as_deref());
+                }
+                Job::Include(update, author) => {
+                    let pieces = Pieces::of(update, Bounds::LONG_MESSAGE, PIECE_BYTES)
+                        .map_err(|_| CloseReason::reloading())?;
+                    self.apply(
+                        &pieces.map(|piece| Bytes::copy_from_slice(&piece)).collect::<Vec<_>>(),
+                        Some(author),
+                    )?;
+                }
+            }
+            let _ = reply.send(result);
         }
-        let _ = request.reply.send(begun.elapsed());
+        Ok(())
     }
 
-    /// Handles messages of the room.
-    fn hear(&mut self, frames: VecDeque<Frame>) {
-        let mut updates: Vec<Bytes> = Vec::new();
-        for frame in frames {
-            let Frame::Message(message) = frame else {
-                if let Membership::Joined { connection, .. } = &self.membership {
-                    connection.answer_ping();
+    fn receive(&mut self, events: Vec<RoomEvent>) -> Result<(), CloseReason> {
+        let (mut edits, now_ms) = (Vec::new(), self.now_ms());
+        for event in events {
+            match (event, self.content.sheet()) {
+                (RoomEvent::Edit { update, author }, _) => edits.push((update, author)),
+                (RoomEvent::Missed(update), _) => {
+                    edits.push((update, Bytes::new()));
+                    self.is_current = true;
                 }
-                continue;
-            };
-            match Message::decode_long(&message) {
-                Ok(Message::SyncStep2(update) | Message::Update(update)) => {
-                    updates.push(message.slice_ref(update));
+                // Only browsers edit a replica, and only they have an awareness state.
+                (_, None) => {}
+                (RoomEvent::SyncRequest(known), _) => {
+                    self.apply_by_author(&std::mem::take(&mut edits))?;
+                    self.send_missing(&known);
                 }
-                Ok(Message::SyncStep1(known)) => {
-                    self.session.receive(&std::mem::take(&mut updates));
-                    self.answer(known);
-                }
-                Ok(Message::Awareness(update)) => self.session.people.receive(update, self.now_ms()),
-                Ok(Message::QueryAwareness) => self.session.people.say_again(),
-                Ok(Message::Saved { edits, .. }) => {
+                (RoomEvent::Awareness(update), Some(session)) => session.people.receive(&update, now_ms),
+                (RoomEvent::AwarenessQuery, Some(session)) => session.people.say_again(),
+                (RoomEvent::Saved(count), Some(session)) => {
                     if let Membership::Joined { before: Some(before), .. } = &self.membership
-                        && edits > 0
+                        && count > 0
                     {
-                        self.session.saved_through(before + edits);
+                        session.saved_through(before + count);
                     }
                 }
-                Ok(Message::PermissionDenied(why)) => tracing::warn!(why, "a sheet is refused a message"),
-                // The browser's own connection has a right, and follows it.
-                Ok(Message::Access(_) | Message::Stateless { .. }) => {}
-                Err(error) => tracing::warn!(%error, "a sheet does not understand its room"),
             }
         }
-        if !updates.is_empty() {
-            self.session.receive(&updates);
-        }
+        self.apply_by_author(&edits)
     }
 
-    /// Sends the room what it lacks.
-    fn answer(&mut self, known: &[u8]) {
-        let Some(answer) = StateVector::decode(known).ok().and_then(|known| self.session.missing(&known))
-        else {
-            return;
-        };
-        // Edits that wait to be sent are part of the answer too. They still follow, because the room counts
-        // them.
-        self.hand_over();
-        self.outgoing.push_back(Outgoing::Answer(answer.into()));
+    /// Applies updates with their encoded authors. For followers, each run by one author is a separate step.
+    fn apply_by_author(&mut self, mut edits: &[(Bytes, Bytes)]) -> Result<(), CloseReason> {
+        let started = Instant::now();
+        while let Some((_, author)) = edits.first() {
+            let run = edits.iter().take_while(|(_, other)| other == author).count();
+            let count =
+                if self.feed.is_some() && started.elapsed() < ATTRIBUTION_BUDGET { run } else { edits.len() };
+            let updates: Vec<Bytes> = edits[..count].iter().map(|(update, _)| update.clone()).collect();
+            self.apply(&updates, Author::decode(author).filter(|_| count == run))?;
+            edits = &edits[count..];
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, updates: &[Bytes], author: Option<Author>) -> Result<(), CloseReason> {
+        let Merged { new, delta } = self.content.apply(updates)?;
+        new.iter().for_each(|update| self.memory.grow(update));
+        delta.map_or(Ok(()), |delta| self.notify_followers(author, delta))
+    }
+
+    fn notify_followers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
+        if let Some(feed) = &mut self.feed {
+            feed.push(self.content.snapshot()?, author, delta);
+        }
+        Ok(())
+    }
+
+    /// Sends the room the edits that it is missing. Queued edits are still sent too, because the room counts
+    /// them.
+    fn send_missing(&mut self, known: &StateVector) {
+        let Some(session) = self.content.sheet() else { return };
+        let Some(missing) = session.missing(known) else { return };
+        self.outgoing.push_back(Outgoing::Answer(missing.into()));
         if let Membership::Joined { before: before @ None, .. } = &mut self.membership {
-            *before = Some(self.session.made());
-            // When this empty edit is saved, everything in the answer is saved too.
-            self.session.count_edit();
+            *before = Some(session.made());
+            // Once this empty edit is saved, so is everything in the answer.
+            session.count_edit();
             self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING), Author::default()));
         }
     }
 
-    /// Joins the room again, if that helps. The replica keeps the edits meanwhile.
-    fn lost(&mut self, reason: CloseReason) -> Result<(), End> {
-        let helps = matches!(
-            reason,
-            CloseReason::ClusterAway(_) | CloseReason::TooSlow | CloseReason::Idle | CloseReason::Full(_)
-        );
-        if !helps {
-            let reason = match reason {
-                CloseReason::GoingAway | CloseReason::Deleted | CloseReason::TooBig(..) => reason,
-                other => CloseReason::ClusterAway(other.to_string()),
-            };
-            return Err(End::Closed(reason));
+    /// Handles the loss of the room. Only browsers have state that is worth keeping: edits and undo stacks.
+    fn rejoin(&mut self, reason: CloseReason) -> Result<(), CloseReason> {
+        match reason {
+            _ if !self.is_needed_by_browsers() => return Err(reason),
+            CloseReason::ClusterAway(_) | CloseReason::TooSlow | CloseReason::Idle | CloseReason::Full(_) => {
+            }
+            CloseReason::GoingAway | CloseReason::Deleted | CloseReason::TooBig(..) => return Err(reason),
+            other => return Err(CloseReason::ClusterAway(other.to_string())),
         }
-        tracing::info!(document = %self.id, %reason, "a sheet has lost its room");
+        tracing::info!(document = %self.id, %reason, "a replica lost its room");
+        self.close_api_clients(&reason);
         self.outgoing.clear();
-        self.session.people.lost();
-        self.session.set_online(false);
-        let (service, id, known) = (self.service.clone(), self.id.clone(), self.session.known());
-        self.membership = Membership::Joining(task::spawn(async move {
-            sleep(REJOIN_PAUSE).await;
-            RoomConnection::join(&service, &id, known, Extras::None).await
-        }));
+        self.is_current = false;
+        if let Some(session) = self.content.sheet() {
+            session.people.lost();
+            session.set_online(false);
+        }
+        let (service, id, known) =
+            (self.service.clone(), self.id.clone(), self.content.document().state_vector());
+        self.membership = Membership::Joining(task::spawn(async move { rejoin(&service, &id, known).await }));
         Ok(())
     }
 
-    fn tick(&mut self) -> Result<(), End> {
-        let is_joined = matches!(self.membership, Membership::Joined { before: Some(_), .. });
-        self.session.tick();
-        self.session.set_online(is_joined);
-        if is_joined && let Some(update) = self.session.people.announcement(self.now_ms()) {
+    fn tick(&mut self) {
+        self.ticked_at = Instant::now();
+        self.feed.take_if(Feed::expire);
+        self.memory.refresh(self.content.document());
+        let (is_joined, now_ms) = (self.is_joined(), self.now_ms());
+        let Some(session) = self.content.sheet() else { return };
+        session.tick();
+        session.set_online(is_joined);
+        if is_joined && let Some(update) = session.people.announcement(now_ms) {
             self.outgoing.push_back(Outgoing::Request(Request::Presence(update.into())));
         }
-        let unused = self.unused_since.elapsed();
-        if !self.session.is_unused() || unused < IDLE_AFTER {
-            return Ok(());
-        }
-        if self.session.is_saved() {
-            return Err(End::Idle);
-        }
-        if unused >= UNSAVED_KEPT {
-            tracing::error!(document = %self.id, "the last edits of a sheet could not be saved");
-            return Err(End::Idle);
-        }
-        Ok(())
     }
 
-    /// Makes the next messages for the browsers. If they take long, the others get theirs at the next tick or
-    /// before.
-    fn show(&mut self) {
-        self.session.list_people(self.now_ms());
-        let first = Instant::now();
-        let mut free = self.session.free(first);
-        let next = free.partition_point(|id| Some(*id) <= self.last_shown);
-        free.rotate_left(next);
-        let mut begun = first;
-        for id in free {
-            self.session.show(id);
-            let now = Instant::now();
-            self.session.shown(id, now - begun, now);
-            begun = now;
-            self.last_shown = Some(id);
-            if now - first >= SHOWING {
-                break;
-            }
-        }
+    fn close(&mut self, reason: &CloseReason) {
+        self.close_api_clients(reason);
+        self.content.sheet().into_iter().for_each(|session| session.close_all(reason));
     }
 
-    /// Sends the new edits. While the room is gone, they stay in the replica only.
-    fn hand_over(&mut self) {
-        let edits = self.session.take_edits();
-        if let Membership::Joined { connection, before: Some(_) } = &self.membership {
-            self.outgoing.extend(edits.into_iter().map(|(update, author)| Outgoing::Edit(update, author)));
-            connection.send(&mut self.outgoing);
-        }
+    fn close_api_clients(&mut self, reason: &CloseReason) {
+        self.feed.take().into_iter().for_each(|feed| feed.close(reason));
+        self.jobs.drain(..).for_each(|(_, reply)| _ = reply.send(Err(reason.clone())));
+    }
+
+    fn is_idle(&mut self) -> bool {
+        !self.is_needed_by_browsers() && self.feed.is_none() && self.open_until <= Instant::now()
+    }
+
+    fn is_needed_by_browsers(&mut self) -> bool {
+        self.content.sheet().is_some_and(|session| self.browsers.need(session))
+    }
+
+    fn is_joined(&self) -> bool {
+        matches!(self.membership, Membership::Joined { before: Some(_), .. })
     }
 
     fn now_ms(&self) -> u64 {
@@ -433,11 +442,12 @@ impl Actor {
     }
 }
 
-async fn batch(inbox: &mut mpsc::Receiver<ToSheet>) -> Vec<ToSheet> {
-    let mut messages = Vec::new();
-    if inbox.recv_many(&mut messages, BATCH_MESSAGES).await == 0 {
-        // The list of open sheets holds a sender as long as the sheet is open.
-        std::future::pending::<()>().await;
+/// Disconnects all clients even after a panic.
+impl Drop for Actor {
+    fn drop(&mut self) {
+        self.close(&CloseReason::reloading());
+        if self.content.sheet().is_some_and(|session| !session.is_saved()) {
+            tracing::warn!(document = %self.id, "closed a replica with unsaved edits");
+        }
     }
-    messages
 }

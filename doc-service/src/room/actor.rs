@@ -296,7 +296,7 @@ impl Actor {
             RoomMessage::SnapshotDiffers => self.saving.ticker.hurry(now),
             RoomMessage::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             RoomMessage::Reload => {
-                return Err(End::Closed(CloseReason::ClusterAway("the document is being reloaded".into())));
+                return Err(End::Closed(CloseReason::reloading()));
             }
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);

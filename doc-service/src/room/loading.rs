@@ -35,9 +35,7 @@ impl Actor {
             DocumentClient::open(&context.client, &id).await.map_err(|error| End::away(&error))?;
         let (position, covers) = (content.position, covers(&content));
         let weighed = load::weigh(&context.memory, content).await?;
-        // For browsers, the service holds a sheet a second time.
-        let copies = if kind == Kind::Sheet { 2 } else { 1 };
-        let size = DocumentSize::new(context.memory.reserve(), copies, weighed.state, weighed.log);
+        let size = DocumentSize::new(context.memory.reserve(), weighed.state, weighed.log);
         let (size, weight, now) = (size.map_err(End::Closed)?, weighed.weight(), Instant::now());
         let mut saving = Saving::new(&context, covers);
         if weighed.log.bytes > 0 {

@@ -60,6 +60,7 @@ pub use state::{Effects, Room};
 use crate::runtime::metrics::Metrics;
 use crate::runtime::ticker::Beat;
 use crate::store::catalog::Catalog;
+use crate::store::export::LiveWorkbooks;
 use crate::store::history::History;
 use crate::store::memory::Memory;
 
@@ -70,6 +71,8 @@ pub struct Context {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
+    /// The source of formula values.
+    pub live_workbooks: Arc<LiveWorkbooks>,
     /// The history, if the service has an object store.
     pub history: Option<Arc<History>>,
     /// The memory of all documents.

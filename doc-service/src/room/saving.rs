@@ -120,6 +120,7 @@ impl Actor {
         let mut job = Job {
             client: self.context.client.clone(),
             catalog: self.context.catalog.clone(),
+            live_workbooks: self.context.live_workbooks.clone(),
             history: self.context.history.clone(),
             memory: self.context.memory.clone(),
             id: self.id.clone(),
@@ -168,6 +169,7 @@ impl Actor {
                 let _ = reply.send(());
             }
             Ask::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
+            Ask::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
             // Its state would lack entries that are trimmed.
             Ask::Capture { .. } if self.room.is_overflowed() => {}
             Ask::Capture { with_state, reply } => match self.capture(with_state).await? {
@@ -217,7 +219,7 @@ impl Actor {
             Saved::ByAnother => self.saving.ticker.failed(now),
             Saved::Deleted => return Err(End::Closed(CloseReason::Deleted)),
             Saved::Created => {
-                return Err(End::Closed(CloseReason::ClusterAway("the document is being reloaded".into())));
+                return Err(End::Closed(CloseReason::reloading()));
             }
             Saved::Damaged(why) => {
                 tracing::error!(document = %self.id, why, "no snapshot can be taken");

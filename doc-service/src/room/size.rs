@@ -26,8 +26,6 @@ pub struct DocumentSize {
     /// The edits since the state.
     log: Size,
     reservation: Reservation,
-    /// Number of times that the document is in memory.
-    copies: usize,
     /// True if an edit was refused that may fit after the next measurement.
     is_asked: bool,
     /// Earliest time at which a refused edit asks for a measurement again.
@@ -35,23 +33,18 @@ pub struct DocumentSize {
 }
 
 impl DocumentSize {
-    /// Reserves memory for a document that is in memory `copies` times.
+    /// Reserves memory for a document.
     ///
     /// # Errors
     ///
     /// Other documents have taken the memory.
-    pub fn new(
-        mut reservation: Reservation,
-        copies: usize,
-        state: Size,
-        log: Size,
-    ) -> Result<DocumentSize, CloseReason> {
+    pub fn new(mut reservation: Reservation, state: Size, log: Size) -> Result<DocumentSize, CloseReason> {
         // The weight of a log is a highest value. It must not keep a document closed for ever.
         let weight = (state.weight + log.weight).min(reservation.memory().load_max());
-        if !reservation.try_resize(copies * weight) {
+        if !reservation.try_resize(weight) {
             return Err(NO_MEMORY);
         }
-        Ok(DocumentSize { state, log, reservation, copies, is_asked: false, asks_after: None })
+        Ok(DocumentSize { state, log, reservation, is_asked: false, asks_after: None })
     }
 
     /// Returns the highest weight that the document may have now, bytes.
@@ -75,7 +68,7 @@ impl DocumentSize {
         let slack = if only_deletes { document_max / SLACK_PARTS } else { 0 };
         let weight = self.weight() + growth;
         if weight <= document_max + slack {
-            let has_room = only_deletes || self.reservation.try_resize(self.copies * weight);
+            let has_room = only_deletes || self.reservation.try_resize(weight);
             return if has_room { Ok(()) } else { Err(NO_MEMORY) };
         }
         if self.log.bytes > 0 && growth <= document_max && self.asks_after.is_none_or(|after| now >= after) {
@@ -88,7 +81,7 @@ impl DocumentSize {
     /// Adds an edit that the document has applied.
     pub fn add(&mut self, edit: Size) {
         self.log += edit;
-        self.reservation.resize(self.copies * self.weight());
+        self.reservation.resize(self.weight());
     }
 
     /// Records a state that was made when the edits since the last one had the size `covered`.
@@ -96,7 +89,7 @@ impl DocumentSize {
         self.state = state;
         self.log.bytes = self.log.bytes.saturating_sub(covered.bytes);
         self.log.weight = self.log.weight.saturating_sub(covered.weight);
-        self.reservation.resize(self.copies * self.weight());
+        self.reservation.resize(self.weight());
         if std::mem::take(&mut self.is_asked) {
             self.asks_after = Some(now + MEASURE_PAUSE);
         }
@@ -119,7 +112,8 @@ impl DocumentSize {
     }
 }
 
-const NO_MEMORY: CloseReason = CloseReason::Full("large documents in memory");
+/// The reason for rejecting a document or an edit when the memory budget is used up.
+pub const NO_MEMORY: CloseReason = CloseReason::Full("large documents in memory");
 
 #[cfg(test)]
 mod tests {
@@ -135,7 +129,7 @@ mod tests {
     }
 
     fn document(state: Size) -> DocumentSize {
-        DocumentSize::new(Arc::new(Memory::new(4 * MAX)).reserve(), 1, state, Size::default()).unwrap()
+        DocumentSize::new(Arc::new(Memory::new(4 * MAX)).reserve(), state, Size::default()).unwrap()
     }
 
     #[test]

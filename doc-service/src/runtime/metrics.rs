@@ -164,6 +164,8 @@ impl Metrics {
         ] {
             registry.register(name, help, gauge.clone());
         }
+        let calculations = Counter::default();
+        calculations.inc_by(rustidocs_calc::full_calculations());
         for (name, help, counter) in [
             ("away", "Documents closed because the cluster was away", &self.away_total),
             ("connections", "WebSocket clients ever connected", &self.connections_total),
@@ -175,6 +177,7 @@ impl Metrics {
             ("too_slow", "Clients closed because they read too slowly", &self.too_slow_total),
             ("bad_messages", "Channel messages and log entries not applied", &self.bad_messages_total),
             ("rebuilt", "Documents rebuilt after damage", &self.rebuilt_total),
+            ("full_calculations", "Workbooks calculated from scratch", &calculations),
             ("snapshots", "Snapshots written", &self.snapshots_total),
             ("states", "States written in the place of a log", &self.states_total),
             ("snapshot_failures", "Snapshots not written", &self.snapshot_failures_total),

@@ -1,25 +1,24 @@
-//! Exports a document as text, CSV or JSON, or as a file for other spreadsheet programs.
+//! The readable snapshot of a document, the values of a workbook, and limits on concurrent exports.
 
-use std::str::FromStr;
-use std::sync::Arc;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
 
+use futures_util::future::BoxFuture;
 use parking_lot::{Condvar, Mutex};
-use rustidocs_calc::view::export::{to_json, workbook_to_csv};
-use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, rich, text};
-use rustidocs_files::export::Exported;
-use rustidocs_files::{self as file, FileError};
+use rustidocs_calc::view::export::workbook_to_csv;
+use rustidocs_calc::{Checkpoint, EvaluatorClient, Values, has_formulas};
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
 use rustidocs_runtime::time::{Duration, timeout};
-use rustidocs_sheet::{Cell, Workbook};
-use serde_json::json;
+use rustidocs_sheet::Workbook;
 use shared::limits::CALCULATIONS_MAX;
+use shared::names::DocumentId;
 
 use crate::auth::{Place, Places};
 use crate::store::catalog::CatalogError;
 
 /// Time limit for the start of a calculation, and then again for its values. It is longer than a calculation
 /// may take.
-const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
+pub const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Permits for the calculations that run at the same time.
 static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condvar::new() };
@@ -36,222 +35,146 @@ const WAITING_MAX: usize = 256;
 /// Time limit for the wait.
 const TURN_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Turns of exports for clients. An export may take a thread for a long time, and opening and saving need
-/// these threads too.
+/// Limits concurrent exports for clients. An export may take a thread for a long time, and opening and saving
+/// need these threads too.
 #[derive(Debug)]
-pub struct Turns {
+pub struct ExportLimiter {
     waiting: Places,
     turns: Places,
 }
 
-/// Formats of an export.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
-    /// Plain text of a text document ([`text::plain`]).
-    Text,
-    /// Values of a sheet.
-    Csv,
-    /// The whole document.
-    Json,
+/// A workbook at one moment, which can be read on any thread.
+pub struct WorkbookState {
+    /// The content.
+    pub workbook: Workbook,
+    /// Its values, if a replica calculates them.
+    pub checkpoint: Option<Checkpoint>,
 }
+
+/// Lets saves use the values of replicas, which belong to a higher layer.
+#[derive(Default)]
+pub struct LiveWorkbooks(OnceLock<Box<dyn Fn(DocumentId) -> LiveState + Send + Sync>>);
+
+/// The [revision](Document::revision) and the state of a replica, if one is available.
+pub type LiveState = BoxFuture<'static, Option<(u64, WorkbookState)>>;
 
 /// Reasons why a document cannot be exported.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExportError {
-    /// This kind of document has no such format.
-    #[error("{}s cannot be exported as {}", .0.as_str(), .1.as_str())]
-    Format(Kind, Format),
-    /// Only a sheet can be such a file.
-    #[error("texts cannot be exported as {}", .0.as_str())]
-    NoSheet(file::Format),
-    /// The file cannot be made.
-    #[error(transparent)]
-    File(#[from] FileError),
     /// The document is damaged.
     #[error("the document is damaged")]
     Damaged,
-    /// The values of the formulas were not computed in time.
-    #[error("the values of the formulas were not computed in time")]
+    /// The formulas were not calculated in time.
+    #[error("the formulas were not calculated in time")]
     NotComputed,
 }
 
 impl From<ExportError> for CatalogError {
     fn from(error: ExportError) -> CatalogError {
-        match error {
-            ExportError::Damaged | ExportError::NotComputed => CatalogError::Damaged(error.to_string()),
-            ExportError::Format(..) | ExportError::NoSheet(_) | ExportError::File(_) => {
-                CatalogError::Refused(error.to_string())
-            }
+        CatalogError::Damaged(error.to_string())
+    }
+}
+
+/// Returns the value of `doc:{ID}`: plain text, or the values of all sheets as CSV.
+///
+/// # Errors
+///
+/// The document is damaged, or its formulas take too long.
+pub fn readable(document: &Document) -> Result<String, ExportError> {
+    match document.kind() {
+        Kind::Text => text::plain(document).map_err(|_| ExportError::Damaged),
+        Kind::Sheet => {
+            WorkbookState::from(Workbook::read(document).map_err(|_| ExportError::Damaged)?).readable()
         }
     }
 }
 
-/// The word names no format.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a format is text, markdown, html, docx, csv, tsv, xlsx, json or info")]
-pub struct UnknownFormat;
-
-impl Format {
-    /// Word for the format in a URL.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Format::Text => "text",
-            Format::Csv => "csv",
-            Format::Json => "json",
+/// Like [`readable`], for a document that is encoded as one update.
+///
+/// # Errors
+///
+/// The document is damaged, or its formulas take too long.
+pub fn readable_state(kind: Kind, update: &[u8]) -> Result<String, ExportError> {
+    match kind {
+        Kind::Text => {
+            readable(&Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?)
         }
-    }
-
-    /// Media type of the format.
-    pub fn content_type(self) -> &'static str {
-        match self {
-            Format::Text => "text/plain; charset=utf-8",
-            Format::Csv => "text/csv; charset=utf-8",
-            Format::Json => "application/json",
+        Kind::Sheet => {
+            WorkbookState::from(Workbook::of_state(update).map_err(|_| ExportError::Damaged)?).readable()
         }
     }
 }
 
-/// Checks that a kind of document has a format.
-///
-/// # Errors
-///
-/// [`ExportError::Format`] for a text as CSV, or a sheet as plain text.
-pub fn check(kind: Kind, format: Format) -> Result<(), ExportError> {
-    match (kind, format) {
-        (_, Format::Json) | (Kind::Text, Format::Text) | (Kind::Sheet, Format::Csv) => Ok(()),
-        _ => Err(ExportError::Format(kind, format)),
+impl From<Workbook> for WorkbookState {
+    fn from(workbook: Workbook) -> WorkbookState {
+        WorkbookState { workbook, checkpoint: None }
     }
 }
 
-impl FromStr for Format {
-    type Err = UnknownFormat;
-
-    fn from_str(word: &str) -> Result<Format, UnknownFormat> {
-        match word {
-            "text" => Ok(Format::Text),
-            "csv" => Ok(Format::Csv),
-            "json" => Ok(Format::Json),
-            _ => Err(UnknownFormat),
+impl WorkbookState {
+    /// Blocks until the formulas are calculated. Without a checkpoint, each call calculates all of them.
+    ///
+    /// # Errors
+    ///
+    /// They take too long, or the replica has closed.
+    pub fn values(&self) -> Result<Arc<Values>, ExportError> {
+        if let Some(checkpoint) = &self.checkpoint {
+            return checkpoint.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed);
         }
-    }
-}
-
-/// Decodes a document from its update and exports it.
-///
-/// # Errors
-///
-/// [`ExportError::Damaged`] if the update cannot be loaded, and the errors of [`export`].
-pub fn read(kind: Kind, update: &[u8], format: Format) -> Result<String, ExportError> {
-    check(kind, format)?;
-    if kind == Kind::Sheet {
-        return export_workbook(&Workbook::of_state(update).map_err(|_| ExportError::Damaged)?, format);
-    }
-    export(&Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?, format)
-}
-
-/// Checks that a kind of document can be such a file.
-///
-/// # Errors
-///
-/// [`ExportError::NoSheet`] if the document is a text.
-pub fn check_file(kind: Kind, format: file::Format) -> Result<(), ExportError> {
-    if kind == Kind::Sheet { Ok(()) } else { Err(ExportError::NoSheet(format)) }
-}
-
-/// Decodes a document from its update, and makes a file of it. See [`file::export`] for `sheet`.
-///
-/// # Errors
-///
-/// [`ExportError::NoSheet`] for a text, [`ExportError::Damaged`] if the update cannot be loaded,
-/// [`ExportError::NotComputed`] if the formulas are not computed in time, [`ExportError::File`] if the file
-/// cannot be made.
-pub fn file(
-    kind: Kind,
-    update: &[u8],
-    format: file::Format,
-    sheet: Option<&str>,
-) -> Result<Exported, ExportError> {
-    check_file(kind, format)?;
-    let workbook = Workbook::of_state(update).map_err(|_| ExportError::Damaged)?;
-    Ok(file::export(&workbook, &*values(&workbook)?, format, sheet)?)
-}
-
-/// Exports a document.
-///
-/// # Errors
-///
-/// [`ExportError::Format`] if this kind of document does not have the format, [`ExportError::Damaged`] if it
-/// cannot be read, [`ExportError::NotComputed`] if its formulas are not computed in time.
-pub fn export(document: &Document, format: Format) -> Result<String, ExportError> {
-    check(document.kind(), format)?;
-    if document.kind() == Kind::Sheet {
-        return export_workbook(&Workbook::read(document).map_err(|_| ExportError::Damaged)?, format);
-    }
-    if format == Format::Text {
-        return letters(document);
-    }
-    match text::contents(document).map_err(|_| ExportError::Damaged)? {
-        Some(contents) => {
-            Ok(json!({ "kind": "text", "text": contents.text(), "types": contents.types() }).to_string())
+        if !has_formulas(&self.workbook) {
+            return Ok(Arc::default());
         }
-        None => Ok(json!({ "kind": "text", "text": letters(document)? }).to_string()),
+        let _permit = CALCULATIONS.take(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
+        let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
+        evaluator.load(&self.workbook);
+        evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
+    }
+
+    /// Returns the value of `doc:{ID}`. If the replica fails to deliver the values, they are calculated here.
+    ///
+    /// # Errors
+    ///
+    /// The formulas take too long.
+    pub fn readable(mut self) -> Result<String, ExportError> {
+        self.checkpoint.take_if(|checkpoint| checkpoint.wait(COMPUTE_DEADLINE).is_none());
+        Ok(workbook_to_csv(&self.workbook, &*self.values()?))
     }
 }
 
-/// Decodes a text from its update, and returns its source. The rich text of another editor becomes Markdown.
-///
-/// # Errors
-///
-/// [`ExportError::Damaged`] if the update cannot be loaded.
-pub fn markdown(update: &[u8]) -> Result<String, ExportError> {
-    let document = Document::load(Kind::Text, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?;
-    let rich =
-        if document.others() > 0 { rich::read(&document).map_err(|_| ExportError::Damaged)? } else { None };
-    rich.map_or_else(|| letters(&document), |rich| Ok(rich.to_markdown()))
-}
-
-/// Exports the values of a workbook as CSV.
-///
-/// # Errors
-///
-/// The values were not computed in time.
-pub fn csv(workbook: &Workbook) -> Result<String, ExportError> {
-    Ok(workbook_to_csv(workbook, &*values(workbook)?))
-}
-
-fn letters(document: &Document) -> Result<String, ExportError> {
-    text::plain(document).map_err(|_| ExportError::Damaged)
-}
-
-fn export_workbook(workbook: &Workbook, format: Format) -> Result<String, ExportError> {
-    if format == Format::Csv { csv(workbook) } else { Ok(to_json(workbook, &*values(workbook)?)) }
-}
-
-/// Computes the values of the formulas, in a separate process.
-fn values(workbook: &Workbook) -> Result<Arc<Values>, ExportError> {
-    let is_formula = |cell: &Cell| matches!(cell, Cell::Formula(_));
-    if !workbook.sheets().iter().any(|sheet| sheet.cells().any(|(_, cell)| is_formula(cell))) {
-        return Ok(Arc::default());
+impl LiveWorkbooks {
+    /// Sets the function that finds replicas. Only the first call has an effect.
+    pub fn provide(&self, find: impl Fn(DocumentId) -> LiveState + Send + Sync + 'static) {
+        self.0.get_or_init(|| Box::new(find));
     }
-    let _permit = CALCULATIONS.take(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
-    let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
-    evaluator.load(workbook);
-    evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
+
+    /// Returns the revision and the state of a workbook's replica, opening it if possible.
+    pub async fn state(&self, id: &DocumentId) -> Option<(u64, WorkbookState)> {
+        self.0.get()?(id.clone()).await
+    }
 }
 
-impl Turns {
+impl fmt::Debug for LiveWorkbooks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("LiveWorkbooks")
+    }
+}
+
+impl ExportLimiter {
     /// Makes the turns of work that may take long, such as the values of a sheet.
-    pub fn for_long_work() -> Turns {
-        Turns::new(TURNS_MAX, TURNS_MAX - 1)
+    pub fn for_long_work() -> ExportLimiter {
+        ExportLimiter::new(TURNS_MAX, TURNS_MAX - 1)
     }
 
     /// Makes the turns of plain text, which is quick.
-    pub fn for_text() -> Turns {
-        Turns::new(TEXT_TURNS_MAX, TEXT_TURNS_MAX / 4)
+    pub fn for_text() -> ExportLimiter {
+        ExportLimiter::new(TEXT_TURNS_MAX, TEXT_TURNS_MAX / 4)
     }
 
-    fn new(all: usize, per_person: usize) -> Turns {
-        Turns { waiting: Places::new(WAITING_MAX, WAITING_MAX / 2), turns: Places::new(all, per_person) }
+    fn new(all: usize, per_person: usize) -> ExportLimiter {
+        ExportLimiter {
+            waiting: Places::new(WAITING_MAX, WAITING_MAX / 2),
+            turns: Places::new(all, per_person),
+        }
     }
 
     /// Waits for a turn of this [holder](crate::auth::Claims::holder). It ends when the place is dropped.
@@ -302,7 +225,7 @@ mod tests {
 
     #[tokio::test]
     async fn exports_take_turns_and_too_many_are_refused() {
-        let turns = Turns::for_long_work();
+        let turns = ExportLimiter::for_long_work();
         let mut running = Vec::new();
         for _ in 0..TURNS_MAX {
             running.push(turns.take(None).await.unwrap());

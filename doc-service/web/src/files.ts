@@ -9,7 +9,7 @@ import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
 
 /** The formats of the service in which documents are saved. */
-export type FileFormat = 'xlsx' | 'csv' | 'markdown' | 'html' | 'docx'
+export type FileFormat = 'xlsx' | 'csv' | 'bundle' | 'html' | 'docx'
 
 /** Asks for a file, and makes a document from it. */
 export function openFile(): void {
@@ -141,11 +141,11 @@ export async function saveFile({ id, title }: DocumentInfo, format: FileFormat):
   // An open document shows one of its sheets. A csv file has only that one.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''
-  const shown = ['markdown', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
+  const shown = ['bundle', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
   try {
     const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}${shown}`, id)
     // Markdown takes its pictures along in a zip file. Plain text and code have their endings in their titles.
-    const ending = content.type === 'application/zip' ? 'zip' : format === 'markdown' ? 'md' : format
+    const ending = content.type === 'application/zip' ? 'zip' : format === 'bundle' ? 'md' : format
     const run = async (): Promise<void> =>
       save(content, content.type.startsWith('text/plain') ? title : `${title.replace(/\.md$/, '')}.${ending}`)
     if (Object.keys(losses).length === 0) return await run()

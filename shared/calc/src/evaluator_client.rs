@@ -1,19 +1,18 @@
 //! Computes the values of a workbook on another thread. The caller never waits. Changes that arrive during a
-//! calculation are merged: a new workbook replaces all earlier changes, and of several edits of a cell only
-//! the last one counts. So the queue is never longer than the workbook.
+//! calculation are merged, unless a [`Checkpoint`] lies between them.
 //!
 //! Without formulas, nothing is kept here, and edits are not even handed over.
 //!
 //! The engine may end at any time, because a formula can ask for too much (see [`process`](super::process)).
 //! That formula is then searched, and shows [`LIMIT_ERROR`]. If no single formula is the cause, all do.
 
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
-use rustidocs_sheet::{Cell, Change, SheetId, Workbook};
+use rustidocs_sheet::{Cell, Change, Workbook};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
 use super::STACK_BYTES;
@@ -24,6 +23,7 @@ use super::pool::PoolClient;
 use super::process::{Canceller, Program};
 use super::rule_formulas::{self, RuleFormulas};
 use super::value::{LIMIT_ERROR, Value, Values};
+use super::work_queue::{Edits, Slot, Work, WorkQueue};
 
 /// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
 /// which takes the caller less time.
@@ -32,6 +32,13 @@ const EDITED_CELLS_MAX: usize = 2_000;
 /// Time without work after which the thread of an evaluator ends. The next change starts another one.
 const THREAD_KEPT: Duration = Duration::from_secs(1);
 
+static FULL_CALCULATIONS: AtomicU64 = AtomicU64::new(0);
+
+/// Returns how many times evaluators in this process have sent a whole workbook to an engine.
+pub fn full_calculations() -> u64 {
+    FULL_CALCULATIONS.load(Ordering::Relaxed)
+}
+
 /// An evaluator. Dropping it stops its calculation.
 pub struct EvaluatorClient {
     shared: Arc<Shared>,
@@ -39,6 +46,12 @@ pub struct EvaluatorClient {
     handed: u64,
     /// The formulas of conditional formats in the last workbook.
     rules: RuleFormulas,
+}
+
+/// The values as of one change, without any later ones. They may still be calculating.
+pub struct Checkpoint {
+    shared: Arc<Shared>,
+    values: Arc<Slot>,
 }
 
 struct Shared {
@@ -56,15 +69,13 @@ struct Latest {
     values: Arc<Values>,
     /// Number of workbooks and edits that these values include.
     generation: u64,
+    /// Set when the evaluator is dropped. The result of the cancelled calculation is meaningless.
+    is_cancelled: bool,
 }
 
 #[derive(Default)]
 struct Inbox {
-    /// A workbook that replaces everything before. The copy shares its cells with the caller's.
-    load: Option<Workbook>,
-    /// Edits by sheet, row and column.
-    edits: BTreeMap<(SheetId, usize, usize), Input>,
-    generation: u64,
+    queue: WorkQueue,
     /// True if the last workbook had no formulas. Then the worker has not kept it.
     is_forgotten: bool,
     has_thread: bool,
@@ -112,9 +123,9 @@ impl EvaluatorClient {
         Ok(EvaluatorClient { shared, handed: 0, rules: Vec::new() })
     }
 
-    /// Makes the evaluator look at its inbox. If there is no thread for it, the next change tries again.
-    fn wake(&self, inbox: &mut Inbox) {
-        inbox.generation = self.handed;
+    /// Queues work. If no thread can be started for it, the next change tries again.
+    fn submit(&self, inbox: &mut Inbox, work: Work) {
+        inbox.queue.push(Work { generation: self.handed, ..work });
         if let Err(error) = self.shared.wake(inbox) {
             tracing::error!(%error, "there is no thread for formulas");
         }
@@ -126,12 +137,8 @@ impl EvaluatorClient {
         let workbook = workbook.clone();
         self.handed += 1;
         let mut inbox = self.shared.inbox.lock();
-        inbox.edits.clear();
-        let before = inbox.load.replace(workbook);
         inbox.is_forgotten = false;
-        self.wake(&mut inbox);
-        drop(inbox);
-        drop(before);
+        self.submit(&mut inbox, Work { load: Some(workbook), ..Work::default() });
     }
 
     /// Gives the evaluator the changes of a transaction: single cells, or the whole workbook if cells moved.
@@ -141,7 +148,7 @@ impl EvaluatorClient {
         if is_long || changes.iter().any(Change::moves_cells) || rule_formulas::of(workbook) != self.rules {
             return self.load(workbook);
         }
-        let mut edits = Vec::new();
+        let mut edits = Edits::new();
         for change in changes {
             if let Change::Cells(id, keys) = change
                 && let Some(sheet) = workbook.sheet(id)
@@ -156,15 +163,26 @@ impl EvaluatorClient {
         let mut inbox = self.shared.inbox.lock();
         if inbox.is_forgotten {
             drop(inbox);
-            if edits.iter().any(|(_, input)| input.is_formula()) {
+            if edits.values().any(Input::is_formula) {
                 self.load(workbook);
             }
             return;
         }
-        inbox.edits.extend(edits);
         self.handed += 1;
-        self.wake(&mut inbox);
-        drop(inbox);
+        self.submit(&mut inbox, Work { edits, ..Work::default() });
+    }
+
+    /// Requests the values for exactly the changes so far. Later changes wait for that calculation, so drop
+    /// the checkpoint as soon as it is no longer needed.
+    pub fn checkpoint(&self) -> Checkpoint {
+        let values = Arc::new(Slot::new());
+        if self.has_computed(self.handed) {
+            values.get_or_init(|| self.values());
+        } else {
+            let work = Work { checkpoint: Arc::downgrade(&values), ..Work::default() };
+            self.submit(&mut self.shared.inbox.lock(), work);
+        }
+        Checkpoint { shared: self.shared.clone(), values }
     }
 
     /// Returns the latest values. They may not include the latest edits.
@@ -191,8 +209,19 @@ impl EvaluatorClient {
     }
 }
 
+impl Checkpoint {
+    /// Waits for the values. Returns `None` on timeout, or if the evaluator was dropped first.
+    pub fn wait(&self, at_most: Duration) -> Option<Arc<Values>> {
+        let is_pending = |latest: &mut Latest| self.values.get().is_none() && !latest.is_cancelled;
+        self.shared.computed.wait_while_for(&mut self.shared.latest.lock(), is_pending, at_most);
+        self.values.get().cloned()
+    }
+}
+
 impl Drop for EvaluatorClient {
     fn drop(&mut self) {
+        self.shared.latest.lock().is_cancelled = true;
+        self.shared.computed.notify_all();
         self.shared.inbox.lock().ends = true;
         self.shared.arrived.notify_one();
         self.shared.canceller.cancel();
@@ -248,16 +277,15 @@ impl Worker {
     fn run(&mut self, shared: &Shared) {
         loop {
             let mut inbox = shared.inbox.lock();
-            let idle = |inbox: &mut Inbox| inbox.load.is_none() && inbox.edits.is_empty() && !inbox.ends;
+            let idle = |inbox: &mut Inbox| inbox.queue.is_empty() && !inbox.ends;
             shared.arrived.wait_while_for(&mut inbox, idle, THREAD_KEPT);
-            if inbox.ends || idle(&mut inbox) {
+            let Some(work) = inbox.queue.pop().filter(|_| !inbox.ends) else {
                 inbox.has_thread = false;
                 return;
-            }
-            let (load, edits) = (inbox.load.take(), std::mem::take(&mut inbox.edits));
-            let generation = inbox.generation;
+            };
             drop(inbox);
-            let values = self.compute(shared, load, edits);
+            let generation = work.generation;
+            let values = if work.has_changes() { self.compute(shared, work.load, work.edits) } else { None };
             let is_new = values.is_some();
             let mut latest = shared.latest.lock();
             latest.generation = generation;
@@ -265,6 +293,9 @@ impl Worker {
                 values.generation = generation;
                 std::mem::replace(&mut latest.values, Arc::new(values))
             });
+            if let Some(slot) = work.checkpoint.upgrade().filter(|_| !latest.is_cancelled) {
+                slot.get_or_init(|| latest.values.clone());
+            }
             drop(latest);
             drop(before);
             shared.computed.notify_all();
@@ -277,7 +308,7 @@ impl Worker {
     /// Forgets a workbook without formulas. Returns false if there are edits of it already.
     fn forget(&mut self, shared: &Shared) -> bool {
         let mut inbox = shared.inbox.lock();
-        let is_forgotten = inbox.load.is_none() && inbox.edits.is_empty();
+        let is_forgotten = !inbox.queue.has_changes();
         inbox.is_forgotten |= is_forgotten;
         drop(inbox);
         if is_forgotten {
@@ -288,12 +319,7 @@ impl Worker {
     }
 
     /// Returns the new values, or `None` if they are still the same.
-    fn compute(
-        &mut self,
-        shared: &Shared,
-        load: Option<Workbook>,
-        edits: BTreeMap<(SheetId, usize, usize), Input>,
-    ) -> Option<Values> {
+    fn compute(&mut self, shared: &Shared, load: Option<Workbook>, edits: Edits) -> Option<Values> {
         let mut is_new = load.is_some();
         if let Some(workbook) = load {
             if edits.is_empty() && !has_formulas(&workbook) && self.forget(shared) {
@@ -407,6 +433,7 @@ impl Worker {
                 Batch { load: None, edits, alone }
             }
             None => {
+                FULL_CALCULATIONS.fetch_add(1, Ordering::Relaxed);
                 self.has_new_formulas = false;
                 Batch { load: Some(self.over_limit.left_out(&self.workbook)), edits: Vec::new(), alone }
             }
@@ -435,7 +462,8 @@ impl Worker {
     }
 }
 
-fn has_formulas(workbook: &Workbook) -> bool {
+/// Returns whether a workbook has any formula, in a cell or in a conditional format.
+pub fn has_formulas(workbook: &Workbook) -> bool {
     let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
     cells.any(|(_, cell)| matches!(cell, Cell::Formula(_))) || !rule_formulas::of(workbook).is_empty()
 }

@@ -53,8 +53,9 @@ pub mod subtotals;
 pub mod value;
 pub mod view;
 pub mod wire;
+mod work_queue;
 
-pub use evaluator_client::EvaluatorClient;
+pub use evaluator_client::{Checkpoint, EvaluatorClient, full_calculations, has_formulas};
 pub use input::{CellInput, Input, WorkbookInput};
 pub use process::{Program, serve_if_asked};
 pub use value::{Value, Values};

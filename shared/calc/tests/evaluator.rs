@@ -174,3 +174,17 @@ fn running(argument: u64) -> usize {
     let end = format!("\0{argument}\0");
     lines.filter(|line| line.ends_with(end.as_bytes())).count()
 }
+
+#[test]
+fn checkpoints_exclude_later_edits() {
+    let mut fixture = Fixture::with(small());
+    fixture.type_down(1, &["=A1*2".to_owned()]);
+    let checkpoints = [1, 2, 3].map(|number| {
+        fixture.type_down(0, &[number.to_string()]);
+        fixture.evaluator.checkpoint()
+    });
+    fixture.type_down(1, &[String::new()]);
+    let sheet = &fixture.document.workbook().sheets()[0];
+    let doubled = checkpoints.map(|it| it.wait(LONG).unwrap().shown(sheet, sheet.key_at(0, 1).unwrap()));
+    assert_eq!(doubled, ["2", "4", "6"]);
+}

@@ -28,7 +28,7 @@ pub enum FileError {
     /// There is no such sheet.
     #[error("there is no sheet {0}")]
     NoSheet(String),
-    /// Files of this kind are only read.
-    #[error("this kind of file cannot be written: xlsx, csv and tsv can")]
-    OnlyRead,
+    /// The format is for another kind of document.
+    #[error("this kind of document cannot be exported in that format")]
+    WrongFormat,
 }

@@ -6,7 +6,7 @@ use std::thread;
 use rustidocs_calc::evaluator::{Batch, Computed, Evaluator, Outcome};
 use rustidocs_calc::input::{Input, WorkbookInput};
 use rustidocs_calc::process::EngineProcess;
-use rustidocs_calc::view::export::to_csv;
+use rustidocs_calc::view::export::{to_csv, to_json};
 use rustidocs_calc::{Program, STACK_BYTES, Values};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 use shared::limits::CALCULATION_SECONDS_MAX;
@@ -28,9 +28,9 @@ pub struct Exported {
 ///
 /// # Errors
 ///
-/// [`FileError::OnlyRead`] for ods. For csv and tsv, [`FileError::NoSheet`] if the sheet does not exist, and
-/// [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may refuse the workbook, or
-/// the spilled ranges cannot be computed ([`FileError::Limit`]).
+/// [`FileError::WrongFormat`] for Yjs and the text formats. For csv and tsv, [`FileError::NoSheet`] if the
+/// sheet does not exist, and [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may
+/// refuse the workbook, or the spilled ranges cannot be computed ([`FileError::Limit`]).
 pub fn export(
     workbook: &Workbook,
     values: &Values,
@@ -38,10 +38,11 @@ pub fn export(
     sheet: Option<&str>,
 ) -> Result<Exported, FileError> {
     let (bytes, losses) = match format {
-        Format::Ods => return Err(FileError::OnlyRead),
         Format::Xlsx => xlsx::write(workbook, values, arrays(workbook, values)?)?,
         Format::Csv => csv(workbook, values, sheet, ',')?,
         Format::Tsv => csv(workbook, values, sheet, '\t')?,
+        Format::Json | Format::Raw => (to_json(workbook, values).into_bytes(), Losses::default()),
+        _ => return Err(FileError::WrongFormat),
     };
     Ok(Exported { bytes, losses })
 }

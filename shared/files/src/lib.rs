@@ -43,6 +43,7 @@ mod element;
 mod error;
 pub mod export;
 pub mod extensions;
+mod format;
 pub mod import;
 mod kept_values;
 pub mod losses;
@@ -57,54 +58,12 @@ mod xlsx;
 pub use convert::{convert, values};
 pub use error::FileError;
 pub use export::export;
+pub use format::Format;
 pub use import::{Imported, Options};
 pub use losses::Losses;
 pub use process::serve_if_asked;
 #[cfg(any(test, feature = "testing"))]
 pub use xls::fuzz::read_xls_records;
-
-/// A kind of file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Format {
-    /// Office Open XML (ECMA-376), as Excel writes it.
-    Xlsx,
-    /// OpenDocument, as LibreOffice writes it. It can only be read.
-    Ods,
-    /// Values with commas between them.
-    Csv,
-    /// Values with tabs between them.
-    Tsv,
-}
-
-impl Format {
-    /// Returns the format of a file with this name.
-    pub fn of_name(name: &str) -> Option<Format> {
-        let (_, ending) = name.rsplit_once('.')?;
-        [Format::Xlsx, Format::Ods, Format::Csv, Format::Tsv]
-            .into_iter()
-            .find(|format| format.as_str().eq_ignore_ascii_case(ending))
-    }
-
-    /// Returns the ending of names, without the point.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Format::Xlsx => "xlsx",
-            Format::Ods => "ods",
-            Format::Csv => "csv",
-            Format::Tsv => "tsv",
-        }
-    }
-
-    /// Returns the media type.
-    pub fn content_type(self) -> &'static str {
-        match self {
-            Format::Xlsx => "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-            Format::Ods => "application/vnd.oasis.opendocument.spreadsheet",
-            Format::Csv => "text/csv; charset=utf-8",
-            Format::Tsv => "text/tab-separated-values; charset=utf-8",
-        }
-    }
-}
 
 #[cfg(test)]
 mod look_tests;

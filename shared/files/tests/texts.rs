@@ -4,9 +4,10 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use rustidocs_files::Format;
 use rustidocs_files::losses::Lost;
 use rustidocs_files::process::{read_clipboard, read_texts};
-use rustidocs_files::prose::{Content, Format, Text, fitted, is_text, zip};
+use rustidocs_files::prose::{Content, Text, fitted, is_text, zip};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::{Embed, Picture};
 use rustidocs_runtime::fs;
@@ -81,7 +82,7 @@ fn codes(losses: &Losses) -> Value {
 #[test]
 fn a_text_comes_back_from_its_docx_and_its_zip() {
     let (text, source) = minutes();
-    for (format, name) in [(Format::Docx, "Minutes.docx"), (Format::Markdown, "Minutes.zip")] {
+    for (format, name) in [(Format::Docx, "Minutes.docx"), (Format::Bundle, "Minutes.zip")] {
         let file = text.export(format).unwrap();
         assert_eq!((&*file.name, codes(&file.losses)), (name, json!({})));
         let read = read_texts(&file.bytes, name).unwrap();
@@ -238,7 +239,7 @@ fn a_range_becomes_a_table_and_what_is_missing_is_told() {
         Content::Cells(serde_json::from_value(excerpt).unwrap()),
     )
     .unwrap();
-    let [markdown, html] = [Format::Markdown, Format::Html].map(|format| text.export(format).unwrap());
+    let [markdown, html] = [Format::Bundle, Format::Html].map(|format| text.export(format).unwrap());
     assert!(markdown.bytes.starts_with(b"| item | price |\n| --- | --: |\n| a\\|\\*b\\* | 3.50 |\n\n-"));
     assert_eq!(String::from_utf8(html.bytes).unwrap().matches("<td>a|*b*</td>").count(), 2);
     for losses in [markdown.losses, html.losses] {

@@ -160,6 +160,15 @@ impl Workbook {
         }
     }
 
+    /// Returns a copy for another user: with their input context, and without private filters. The copy
+    /// shares its cells with the original, so it is cheap.
+    pub fn for_reader(&self, context: InputContext) -> Workbook {
+        let mut copy = self.clone();
+        copy.set_input_context(context);
+        copy.set_own_filters(&Default::default());
+        copy
+    }
+
     pub(super) fn set_input_context(&mut self, context: InputContext) {
         self.input_context = context;
         self.sheets.iter_mut().for_each(|sheet| sheet.locale = context.locale);

@@ -28,8 +28,11 @@ pub const IDEMPOTENCY_KEYS_MAX: usize = 10_000;
 /// Time for which a document remembers its keys after the last one, seconds.
 pub const IDEMPOTENCY_KEPT_SECONDS: u64 = 24 * 3_600;
 
-/// Most documents whose events programs follow. Each has a replica.
-pub const FEEDS_MAX: usize = 2_048;
+/// Maximum number of documents with a replica in one service.
+pub const REPLICAS_MAX: usize = 8_192;
+
+/// Maximum number of changes to one document that wait to become events. Further changes are merged.
+pub const FEED_PENDING_MAX: usize = 128;
 
 /// Most programs that follow one document.
 pub const FEED_FOLLOWERS_MAX: usize = 2_000;

@@ -136,9 +136,6 @@ pub const UNDO_STEPS_MAX: usize = 10_000;
 /// Most cells, styles and other entries in these steps together. The last step is always kept.
 pub const UNDO_ENTRIES_MAX: usize = 2 * SHEET_CELLS_MAX;
 
-/// Most sheets that the document service shows to browsers at the same time. Each has a replica.
-pub const SHEETS_SHOWN_MAX: usize = 4_096;
-
 /// Most people in browsers who look at one sheet document.
 pub const SHEET_VIEWERS_MAX: usize = 500;
 

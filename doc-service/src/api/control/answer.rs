@@ -7,15 +7,16 @@ use shared::names::{CONTROL_CHANNEL, DocumentId};
 use super::claim::claim;
 use super::request::{ControlMessage, Op, Request};
 use crate::auth::Claims;
+use crate::replica::Replicas;
 use crate::replica::calls::call::{Read, Task};
-use crate::replica::calls::{Call, Problem, Programs};
+use crate::replica::calls::{Call, Problem};
 use crate::runtime::announce::publish;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
 
 /// Carries out a request and publishes the answer, if this service is the first to claim it.
-pub async fn answer(programs: &Programs, message: ControlMessage) {
-    let service = programs.service();
+pub async fn answer(replicas: &Replicas, message: ControlMessage) {
+    let service = replicas.service();
     let (id, reply, outcome) = match message {
         ControlMessage::Nothing => return,
         ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
@@ -38,15 +39,17 @@ pub async fn answer(programs: &Programs, message: ControlMessage) {
             if !is_ours(service, &id).await {
                 return;
             }
-            let outcome = carry_out(programs, op).await;
+            let outcome = carry_out(replicas, op).await;
             (id, reply, outcome)
         }
     };
     let answer = match outcome {
         Ok(value) => json!({ "id": id, "ok": value }),
-        Err(Problem { words, code, pointer: None, .. }) => json!({ "id": id, "error": words, "code": code }),
-        Err(Problem { words, code, pointer, .. }) => {
-            json!({ "id": id, "error": words, "code": code, "pointer": pointer })
+        Err(Problem { message, code, pointer: None, .. }) => {
+            json!({ "id": id, "error": message, "code": code })
+        }
+        Err(Problem { message, code, pointer, .. }) => {
+            json!({ "id": id, "error": message, "code": code, "pointer": pointer })
         }
     };
     publish(&service.client, reply.as_deref().unwrap_or(CONTROL_CHANNEL), &answer).await;
@@ -64,10 +67,10 @@ async fn is_ours(service: &Service, id: &str) -> bool {
     }
 }
 
-async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
+async fn carry_out(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
     // Whoever reaches the cluster may do everything.
     let (service, everybody) =
-        (programs.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::of_everybody() });
+        (replicas.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::of_everybody() });
     match op {
         Op::Open { document } => {
             let id = document_id(&document)?;
@@ -101,13 +104,13 @@ async fn carry_out(programs: &Programs, op: Op) -> Result<Value, Problem> {
         }
         Op::Values { document, range, rendering, locale } => {
             let call = Call::new(&everybody, locale.as_deref(), Task::Read(Read::Values(range, rendering)))?;
-            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
+            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
         }
         Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
             let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
             let mut call = Call::of_commands(&everybody, commands, locale, if_match, key)?;
-            call.author.name = name.map(|name| Person::new(&name, None).name);
-            Ok(programs.call(&document_id(&document)?, call).await?.into_message())
+            call.options.author.name = name.map(|name| Person::new(&name, None).name);
+            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
         }
     }
 }

@@ -19,7 +19,7 @@ use shared::limits::CONTROL_REQUESTS_MAX;
 use shared::names::CONTROL_CHANNEL;
 use tokio::sync::Semaphore;
 
-use crate::replica::calls::Programs;
+use crate::replica::Replicas;
 
 /// Subscribes to the control channel. [`serve`] gets all requests from now on.
 ///
@@ -32,7 +32,7 @@ pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
 
 /// Answers requests until the subscription ends. It works on at most [`CONTROL_REQUESTS_MAX`] at the same
 /// time; others wait.
-pub async fn serve(programs: Arc<Programs>, mut subscription: Subscription) {
+pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
     let permits = Arc::new(Semaphore::new(CONTROL_REQUESTS_MAX));
     while let Some(event) = subscription.next().await {
         let payload = match event {
@@ -40,8 +40,8 @@ pub async fn serve(programs: Arc<Programs>, mut subscription: Subscription) {
             // Requests that were lost with a connection get no answer. The client must ask again. News of
             // links may be lost too.
             Event::Resumed => {
-                programs.service().auth.links_changed(None);
-                programs.service().catalog.webhooks.reload();
+                replicas.service().auth.links_changed(None);
+                replicas.service().catalog.webhooks.reload();
                 continue;
             }
             Event::Lost => continue,
@@ -51,9 +51,9 @@ pub async fn serve(programs: Arc<Programs>, mut subscription: Subscription) {
             continue;
         }
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
-        let programs = programs.clone();
+        let replicas = replicas.clone();
         task::spawn(async move {
-            answer::answer(&programs, message).await;
+            answer::answer(&replicas, message).await;
             drop(permit);
         });
     }

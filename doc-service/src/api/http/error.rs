@@ -48,7 +48,7 @@ impl HttpError {
 
     /// Returns the reason.
     pub fn into_words(self) -> String {
-        self.0.words
+        self.0.message
     }
 
     /// 405: the address exists, but has no such method.

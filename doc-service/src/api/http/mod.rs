@@ -34,8 +34,7 @@ pub use query::NoQuery;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
 
-use crate::replica::calls::Programs;
-use crate::replica::view::OpenSheets;
+use crate::replica::Replicas;
 
 /// Time limit for a request, from its head to its answer, including the arrival of its body. It does not
 /// apply to WebSockets, as they are answered at once.
@@ -46,10 +45,9 @@ const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 const FILE_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Routes of the service.
-pub fn router(programs: Arc<Programs>) -> Router {
-    let service = programs.service().clone();
-    let open_sheets = Arc::new(OpenSheets::new(service.clone()));
-    let one = get(documents::read).head(documents::exists).patch(documents::rename).delete(documents::delete);
+pub fn router(replicas: Arc<Replicas>) -> Router {
+    let service = replicas.service().clone();
+    let one = get(documents::export::read).patch(documents::rename).delete(documents::delete);
     Router::new()
         .route("/", get(page::page))
         .route("/d/{*id}", get(page::page))
@@ -59,7 +57,7 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .route("/help", get(operations::help::text))
         .route("/documents", get(documents::list).post(documents::create))
         // The name of a document may contain slashes, as in `project/42/page`.
-        .route("/documents/{*id}", one.layer(Extension(programs.clone())))
+        .route("/documents/{*id}", one.layer(Extension(replicas.clone())))
         .route("/files", post(documents::files::import).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
         .route(
             "/pastes/{*id}",
@@ -99,10 +97,10 @@ pub fn router(programs: Arc<Programs>) -> Router {
         .layer(middleware::from_fn_with_state(service.clone(), websocket::elsewhere))
         .route("/ws/{*id}", get(websocket::upgrade))
         .route("/hocuspocus", get(websocket::hocuspocus))
-        .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(open_sheets)))
+        .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(replicas.clone())))
         .fallback(websocket::nowhere)
         .method_not_allowed_fallback(not_that)
-        .layer(middleware::from_fn_with_state(programs, documents::content::intercept))
+        .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))
         .layer(middleware::from_fn_with_state(service.clone(), origin::guard))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, in_time))

@@ -20,7 +20,7 @@ use crate::api::sockets;
 use crate::api::sockets::incoming::Incoming;
 use crate::api::sockets::pulse::Pulse;
 use crate::api::sockets::sheet;
-use crate::replica::view::OpenSheets;
+use crate::replica::Replicas;
 
 /// Query of the address.
 #[derive(Debug, Deserialize)]
@@ -41,7 +41,7 @@ pub struct TokenQuery {
 ///
 /// The request is malformed, or is no upgrade to a WebSocket.
 pub async fn upgrade(
-    Extension(sheets): Extension<Arc<OpenSheets>>,
+    Extension(replicas): Extension<Arc<Replicas>>,
     Extension(incoming): Extension<Arc<Incoming>>,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<TokenQuery>, QueryRejection>,
@@ -58,15 +58,15 @@ pub async fn upgrade(
     Ok(accept(upgrade, SHEET_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, query) = match asked {
             Ok(asked) => asked,
-            Err(error) => return turn_away(socket, sheets.service(), error).await,
+            Err(error) => return turn_away(socket, replicas.service(), error).await,
         };
         let token = bearer(&headers).or(query.token.as_deref());
         let pulse = Pulse::of(query.pulse == Switch::On);
-        match sockets::socket::enter(sheets.service(), &incoming, token, id).await {
+        match sockets::socket::enter(replicas.service(), &incoming, token, id).await {
             Ok(authorization) => {
-                sheet::serve(socket, &incoming, sheets, authorization, pulse, query.page).await
+                sheet::serve(socket, &incoming, replicas, authorization, pulse, query.page).await
             }
-            Err(reason) => sockets::socket::turn_away(socket, sheets.service(), &reason).await,
+            Err(reason) => sockets::socket::turn_away(socket, replicas.service(), &reason).await,
         }
     }))
 }

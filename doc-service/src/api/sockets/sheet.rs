@@ -15,8 +15,8 @@ use crate::api::sockets::pulse::Pulse;
 use crate::api::sockets::rate::Rate;
 use crate::api::sockets::socket::{broken, hang_up};
 use crate::auth::{Authorization, Rights};
-use crate::replica::registry::Place;
-use crate::replica::view::OpenSheets;
+use crate::replica::Replicas;
+use crate::replica::registry::Viewer;
 use crate::replica::view::request::{Numbered, Request, ViewRequest};
 use crate::replica::view::view_outbox::{Next, ViewOutbox};
 use crate::runtime::outbox::CloseReason;
@@ -37,36 +37,39 @@ const PAUSE_FACTOR: u32 = 4;
 pub async fn serve(
     socket: WebSocket,
     incoming: &Incoming,
-    sheets: Arc<OpenSheets>,
+    replicas: Arc<Replicas>,
     authorization: Authorization,
     pulse: Pulse,
     page: Option<u64>,
 ) {
     let (came_at, id) = (Instant::now(), authorization.document());
     let (mut sink, mut stream) = socket.split();
-    let mut connection = sheets.pages.connect(page);
-    let permit = match sheets.service().auth.quotas.take(authorization.claims(), Some(id)) {
+    let mut connection = replicas.pages.connect(page);
+    let permit = match replicas.service().auth.quotas.take(authorization.claims(), Some(id)) {
         Ok(permit) => permit,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
     let joined = pulse
-        .during(&mut sink, pin!(sheets.join(id, authorization.rights(), authorization.claims().author())))
+        .during(
+            &mut sink,
+            pin!(replicas.registry.view(id, authorization.rights(), authorization.claims().author())),
+        )
         .await;
-    let place = match joined {
-        Ok(place) => place,
+    let viewer = match joined {
+        Ok(viewer) => viewer,
         Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
     };
-    let metrics = &sheets.service().metrics;
+    let metrics = &replicas.service().metrics;
     metrics.clients.inc();
     metrics.connections_total.inc();
     let reason = tokio::select! {
         biased;
         () = connection.replaced() => None,
-        reason = write(&place.view_outbox, &mut sink, pulse) => reason,
+        reason = write(&viewer.view_outbox, &mut sink, pulse) => reason,
         denied = authorization.ended() => Some(denied.into()),
-        reason = read(&place, incoming, &mut stream, &authorization) => reason,
+        reason = read(&viewer, incoming, &mut stream, &authorization) => reason,
     };
-    place.leave(permit).await;
+    viewer.leave(permit).await;
     metrics.clients.dec();
     if let Some(reason) = reason {
         tracing::info!(document = %id, code = reason.code(), %reason, "a browser with a sheet was closed");
@@ -77,7 +80,7 @@ pub async fn serve(
 /// Hands the messages of the browser to the sheet. Returns the reason to close, or `None` if the browser
 /// left.
 async fn read(
-    place: &Place,
+    viewer: &Viewer,
     incoming: &Incoming,
     stream: &mut SplitStream<WebSocket>,
     authorization: &Authorization,
@@ -89,7 +92,7 @@ async fn read(
     incoming.handled();
     let mut rights = authorization.rights();
     loop {
-        follow(place, authorization, &mut rights).await;
+        follow(viewer, authorization, &mut rights).await;
         let message = tokio::select! {
             biased;
             message = stream.next() => message,
@@ -107,14 +110,14 @@ async fn read(
             Ok(Message::Text(text)) => match Numbered::parse(&text) {
                 Ok(asked) => {
                     // The right may have changed while the message was awaited.
-                    follow(place, authorization, &mut rights).await;
-                    let took = place.ask(named(asked, authorization)).await;
+                    follow(viewer, authorization, &mut rights).await;
+                    let took = viewer.ask(named(asked, authorization)).await;
                     if took >= COSTLY {
                         // The others get most of the sheet's time.
                         sleep(took * PAUSE_FACTOR).await;
                     }
                 }
-                Err(error) => place.refuse(error).await,
+                Err(error) => viewer.refuse(error).await,
             },
             Ok(Message::Binary(_)) => {
                 return Some(CloseReason::Refused(
@@ -136,10 +139,10 @@ async fn read(
 }
 
 /// Tells the sheet if the rights of the browser have changed.
-async fn follow(place: &Place, authorization: &Authorization, rights: &mut Rights) {
+async fn follow(viewer: &Viewer, authorization: &Authorization, rights: &mut Rights) {
     if *rights != authorization.rights() {
         *rights = authorization.rights();
-        place.allow(*rights).await;
+        viewer.allow(*rights).await;
     }
 }
 

@@ -20,8 +20,9 @@ use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
 use crate::config::SECRET_FILE;
+use crate::replica::Replicas;
 use crate::replica::calls::call::{Task, Write};
-use crate::replica::calls::{Call, Programs, versions};
+use crate::replica::calls::{Call, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
@@ -32,7 +33,7 @@ use crate::store::history::erasing::REVOKED;
 use crate::store::history::versions::{Marker, Undone};
 
 struct Restoring {
-    programs: Programs,
+    replicas: Replicas,
     zip: ZipArchive<File>,
     claims: Claims,
     /// The time of the backup, Unix milliseconds, and the name of its version.
@@ -65,8 +66,8 @@ pub(super) async fn restore(
         humantime::format_rfc3339_seconds(std::time::UNIX_EPOCH + Duration::from_millis(contents.time));
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
     let claims = Claims { identity, from: "command line".to_owned(), ..Claims::of_everybody() };
-    let (programs, time) = (Programs::new(service.clone()), (contents.time, format!("Backup of {made}")));
-    let mut restoring = Restoring { programs, zip, claims, time, revoked: BTreeSet::new() };
+    let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup of {made}")));
+    let mut restoring = Restoring { replicas, zip, claims, time, revoked: BTreeSet::new() };
     if let Some(history) = &service.history {
         restoring.revoked.extend(history.store.list(REVOKED).await?);
     }
@@ -109,7 +110,7 @@ impl Restoring {
             team.end(&self.revoked);
             Ok(team.0.len() - known)
         };
-        let added = self.programs.service().auth.members.change(add).await?;
+        let added = self.replicas.service().auth.members.change(add).await?;
         if added > 0 {
             println!(
                 "{added} members are back. Roles and sharing are as they were: repeat the changes since."
@@ -136,7 +137,7 @@ impl Restoring {
         &mut self,
         Archived { meta, links, state, comments }: &Archived,
     ) -> Result<bool, Failure> {
-        let (update, service, id) = (read(&mut self.zip, state)?, self.programs.service(), &meta.id);
+        let (update, service, id) = (read(&mut self.zip, state)?, self.replicas.service(), &meta.id);
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
         let mut is_same = true;
@@ -144,7 +145,7 @@ impl Restoring {
             if now.kind != meta.kind {
                 return Err(format!("a {} has its id now", now.kind.as_str()).into());
             }
-            self.programs
+            self.replicas
                 .call(id, Call::new(&self.claims, None, Task::Write(Write::Restore(update)))?)
                 .await?;
             (is_same, marker.undone) =
@@ -200,7 +201,7 @@ impl Restoring {
 
     /// Adds the objects in the wanted folders that the store lacks, or has only with damage.
     async fn objects(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<(), Failure> {
-        let Some(history) = self.programs.service().history.clone() else { return Ok(()) };
+        let Some(history) = self.replicas.service().history.clone() else { return Ok(()) };
         let names: Vec<String> = self
             .zip
             .file_names()

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use rustidocs_catalog::Catalog;
 use rustidocs_document::Kind;
 use rustidocs_document::people::member::AuditEntry;
+use rustidocs_files::Format;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs::{self, File};
 use rustidocs_runtime::time::now_ms;
@@ -18,8 +19,8 @@ use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
 use crate::auth::gate::now_s;
 use crate::config::SECRET_FILE;
-use crate::replica::calls::call::{Body, Format, Read};
-use crate::replica::calls::versions::read_state;
+use crate::replica::calls::call::Body;
+use crate::replica::calls::reads;
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
@@ -135,17 +136,9 @@ async fn document(
     let plain =
         |letter: char| if letter.is_alphanumeric() || " -_,()".contains(letter) { letter } else { '_' };
     let name: String = meta.title.chars().take(NAME_CHARS_MAX).map(plain).collect();
-    match read_state(
-        service,
-        &Claims::of_everybody(),
-        meta.options(),
-        content,
-        Read::Content(vec![format], None),
-    )
-    .await
-    {
+    match reads::export(service, &Claims::of_everybody(), content, vec![format], None).await {
         Ok(Body::Content(_, bytes, _)) => files.push((format!("documents/{number}/{name}.{ending}"), bytes)),
-        Ok(Body::Json(_)) => {}
+        Ok(_) => {}
         Err(why) => println!("The document {id} has no readable copy: {why}"),
     }
     Ok((Archived { meta, links, state, comments }, files))

@@ -6,9 +6,10 @@ use rustidocs_document::people::Author;
 use rustidocs_document::rich::RichTextError;
 use rustidocs_editor::Refusal;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
-use rustidocs_files::Losses;
+use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::client::ClientError;
-use rustidocs_sheet::{EditError, Locale};
+use rustidocs_runtime::time::{Duration, now_ms};
+use rustidocs_sheet::{EditError, InputContext, Locale};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha1::{Digest, Sha1};
@@ -18,10 +19,20 @@ use utoipa::ToSchema;
 use crate::auth::Claims;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
+use crate::store::export::ExportError;
 
-/// One request of a program.
+/// One request of an API client.
 #[derive(Debug, Clone)]
 pub struct Call {
+    /// The work.
+    pub task: Task,
+    /// Its sender and its conditions.
+    pub options: CallOptions,
+}
+
+/// The sender and the conditions of a [`Call`].
+#[derive(Debug, Clone, Default)]
+pub struct CallOptions {
     /// The author that its token names.
     pub author: Author,
     /// The [holder](crate::auth::Claims::holder) of its token.
@@ -32,8 +43,6 @@ pub struct Call {
     pub if_match: Option<Vec<u64>>,
     /// Makes a repeated write harmless.
     pub idempotency: Option<Idempotency>,
-    /// The work.
-    pub task: Task,
 }
 
 /// The key of a write, which the program chooses.
@@ -105,21 +114,6 @@ pub enum Rendering {
     Formulas,
 }
 
-/// A format of a whole document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-#[expect(missing_docs, reason = "`media_type` says it")]
-pub enum Format {
-    Text,
-    Markdown,
-    Html,
-    Csv,
-    Tsv,
-    Xlsx,
-    Json,
-    Yjs,
-}
-
 /// The answer to a call.
 #[derive(Debug, Clone)]
 pub struct Answer {
@@ -136,18 +130,21 @@ pub enum Body {
     Json(Value),
     /// A whole document, with the parts that the format does not keep.
     Content(Format, Vec<u8>, Losses),
+    /// Markdown that still has to be rendered in this format. That needs its images and live ranges, which
+    /// are read with the caller's permissions.
+    Unrendered(Format, String),
 }
 
 /// The reason why a call failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{words}")]
+#[error("{message}")]
 pub struct Problem {
     /// The status of HTTP.
     pub status: StatusCode,
     /// A word for the reason, for programs.
     pub code: &'static str,
     /// The reason, for people.
-    pub words: String,
+    pub message: String,
     /// The part of the request that is wrong, as a JSON pointer (RFC 6901).
     pub pointer: Option<String>,
 }
@@ -178,7 +175,7 @@ impl Call {
     /// The [locale] is unknown.
     pub fn new(claims: &Claims, locale_name: Option<&str>, task: Task) -> Result<Call, Problem> {
         let (author, holder, locale) = (claims.author(), claims.holder(), locale(locale_name)?);
-        Ok(Call { author, holder, locale, if_match: None, idempotency: None, task })
+        Ok(Call { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
     }
 
     /// Makes the call for a list of commands that came in a message, and not in a request of HTTP.
@@ -195,12 +192,26 @@ impl Call {
     ) -> Result<Call, Problem> {
         let request = serde_json::json!({ "commands": commands });
         let idempotency = idempotency_key.map(|key| Idempotency::new(key, &[request.to_string().as_bytes()]));
-        Ok(Call {
-            if_match: if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect()),
-            idempotency: idempotency.transpose()?,
-            ..Call::new(claims, locale_name, Task::Write(Write::Commands(request)))?
-        })
+        let mut call = Call::new(claims, locale_name, Task::Write(Write::Commands(request)))?;
+        call.options.if_match =
+            if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect());
+        call.options.idempotency = idempotency.transpose()?;
+        Ok(call)
     }
+}
+
+impl CallOptions {
+    /// Returns how numbers and dates are typed and displayed. Dates default to the current year in UTC.
+    pub(super) fn input_context(&self) -> InputContext {
+        let now =
+            humantime::format_rfc3339(std::time::UNIX_EPOCH + Duration::from_millis(now_ms())).to_string();
+        InputContext { locale: self.locale, year: now.get(..4).and_then(|year| year.parse().ok()) }
+    }
+}
+
+/// Returns `revision` if it satisfies [`CallOptions::if_match`].
+pub(super) fn check_revision(revision: u64, if_match: Option<&[u64]>) -> Result<u64, Problem> {
+    if_match.is_none_or(|wanted| wanted.contains(&revision)).then_some(revision).ok_or_else(Problem::changed)
 }
 
 impl Idempotency {
@@ -223,9 +234,15 @@ impl Idempotency {
 impl Answer {
     /// Returns the answer for a message, which has no `ETag`: the object with the field `revision`.
     pub fn into_message(self) -> Value {
-        let mut answer = if let Body::Json(answer) = self.body { answer } else { serde_json::json!({}) };
-        answer["revision"] = format!("{:016x}", self.revision).into();
+        let revision = format!("{:016x}", self.revision);
+        let mut answer = self.into_json();
+        answer["revision"] = revision.into();
         answer
+    }
+
+    /// Returns the result of any call but an export.
+    pub fn into_json(self) -> Value {
+        if let Body::Json(answer) = self.body { answer } else { serde_json::json!({}) }
     }
 }
 
@@ -240,59 +257,31 @@ pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
     name.map_or(Some(Locale::default()), Locale::known).ok_or_else(unknown)
 }
 
-impl Format {
-    /// All formats. Without a wish, a document has the first one that it can.
-    pub const ALL: [Format; 8] = [
-        Format::Text,
-        Format::Csv,
-        Format::Json,
-        Format::Markdown,
-        Format::Html,
-        Format::Tsv,
-        Format::Xlsx,
-        Format::Yjs,
-    ];
-
-    /// Its media type, without parameters.
-    pub fn media_type(self) -> &'static str {
-        match self {
-            Format::Text => "text/plain",
-            Format::Markdown => "text/markdown",
-            Format::Html => "text/html",
-            Format::Csv => "text/csv",
-            Format::Tsv => "text/tab-separated-values",
-            Format::Xlsx => rustidocs_files::Format::Xlsx.content_type(),
-            Format::Json => "application/json",
-            Format::Yjs => "application/vnd.yjs.update",
-        }
-    }
-}
-
 impl Problem {
     /// Makes a problem of the whole request.
-    pub fn new(status: StatusCode, code: &'static str, words: impl ToString) -> Problem {
-        Problem { status, code, words: words.to_string(), pointer: None }
+    pub fn new(status: StatusCode, code: &'static str, message: impl ToString) -> Problem {
+        Problem { status, code, message: message.to_string(), pointer: None }
     }
 
     /// 400: the request is not understood.
-    pub fn invalid(words: impl ToString) -> Problem {
-        Problem::new(StatusCode::BAD_REQUEST, "invalid", words)
+    pub fn invalid(message: impl ToString) -> Problem {
+        Problem::new(StatusCode::BAD_REQUEST, "invalid", message)
     }
 
     /// 413: the request is too large.
-    pub fn too_large(words: impl ToString) -> Problem {
-        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", words)
+    pub fn too_large(message: impl ToString) -> Problem {
+        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", message)
     }
 
     /// 503: nothing was done, and the same request may succeed later.
-    pub fn busy(words: impl ToString) -> Problem {
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", words)
+    pub fn busy(message: impl ToString) -> Problem {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", message)
     }
 
     /// 503: the write may have been made, or not.
     pub fn unconfirmed(why: impl std::fmt::Display) -> Problem {
-        let words = format!("{why}; the write may have been made: repeat it with the same Idempotency-Key");
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unconfirmed", words)
+        let message = format!("{why}; the write may have been made: repeat it with the same Idempotency-Key");
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unconfirmed", message)
     }
 
     /// 412: the document is not at a revision that the call names.
@@ -307,9 +296,9 @@ impl Problem {
 
     /// Returns the problem as programs read it.
     pub fn details(self) -> ProblemDetails {
-        let Problem { status, code, words, pointer } = self;
+        let Problem { status, code, message, pointer } = self;
         let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
-        ProblemDetails { code, detail: words.clone(), error: words, pointer, status, title }
+        ProblemDetails { code, detail: message.clone(), error: message, pointer, status, title }
     }
 
     /// Says that the problem lies in a part of the request: `/values`, or `/3` for an entry of a list.
@@ -361,6 +350,15 @@ impl From<CatalogError> for Problem {
             }
         };
         Problem::new(status, code, error)
+    }
+}
+
+impl From<ExportError> for Problem {
+    fn from(error: ExportError) -> Problem {
+        match error {
+            ExportError::Damaged => Problem::damaged(error),
+            ExportError::NotComputed => Problem::busy(error),
+        }
     }
 }
 

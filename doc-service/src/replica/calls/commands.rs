@@ -36,9 +36,9 @@ pub(super) fn list(request: Value) -> Result<Vec<(String, Value)>, Problem> {
 pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, Problem> {
     let fields = json.as_object().ok_or_else(|| Problem::invalid("this must be an object of JSON"))?;
     let command = T::deserialize(json).map_err(|error| {
-        let words = error.to_string();
-        let field = words.strip_prefix("missing field `").map(|name| pointer(name.trim_end_matches('`')));
-        Problem { pointer: field.or_else(|| culprit::<T>(fields, &words)), ..Problem::invalid(words) }
+        let message = error.to_string();
+        let field = message.strip_prefix("missing field `").map(|name| pointer(name.trim_end_matches('`')));
+        Problem { pointer: field.or_else(|| culprit::<T>(fields, &message)), ..Problem::invalid(message) }
     })?;
     let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
     // Fields that are left out when they are written: the old name of `range`, and defaults.

@@ -15,10 +15,11 @@ use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 
-use super::call::{Body, Idempotency, Read, Task, Write};
-use super::{Call, Problem, Programs, commands};
+use super::call::{Body, CallOptions, Idempotency, Read, Task, Write};
+use super::{Call, Problem, commands};
 use crate::auth::gate::role_in;
 use crate::auth::{Claims, Role};
+use crate::replica::Replicas;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, random_id};
 
@@ -26,7 +27,7 @@ use crate::store::comments::{Comments, Threads, random_id};
 #[derive(Debug, Clone, Copy)]
 pub struct Review<'a> {
     /// The documents of the service.
-    pub programs: &'a Programs,
+    pub replicas: &'a Replicas,
     /// The document.
     pub id: &'a DocumentId,
     /// The person.
@@ -48,7 +49,7 @@ impl Review<'_> {
         name: Option<&str>,
         with_places: bool,
     ) -> Result<ThreadList, Problem> {
-        let (service, person) = (self.programs.service(), self.author(name));
+        let (service, person) = (self.replicas.service(), self.author(name));
         let comments = Comments::of(&service.client, self.id);
         // What a person may delete changes with their role.
         let revision = format!("{}-{}", comments.revision().await?, self.role);
@@ -78,7 +79,7 @@ impl Review<'_> {
     /// The command is malformed or refused, or the cluster fails.
     pub async fn change(self, json: &Value) -> Result<ChangedThread, Problem> {
         let CommentCommand { id, name, mut action } = commands::read(json)?;
-        let (service, id) = (self.programs.service(), id.unwrap_or_else(random_id));
+        let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
         let (meta, comments) = (service.info(self.id).await?, Comments::of(&service.client, self.id));
         let digest = Sha1::digest(json!([self.claims.holder(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
@@ -131,14 +132,14 @@ impl Review<'_> {
         }
         let key = format!("{id} {}", comments.first().map_or(0, |first| first.time));
         let task = Task::Write(Write::Suggestion(anchor, suggestion.unwrap_or_default()));
-        let call = Call {
+        let options = CallOptions {
             author: author.clone(),
             // No token has this holder, so nobody can use up its keys.
             holder: Some("suggestions".to_owned()),
             idempotency: Some(Idempotency::new(&key, &[])?),
-            ..Call::new(self.claims, None, task)?
+            ..CallOptions::default()
         };
-        self.programs.call(self.id, call).await.map(drop)
+        self.replicas.call(self.id, Call { task, options }).await.map(drop)
     }
 
     /// Returns the members whom a text mentions, if they may read the document.
@@ -146,7 +147,7 @@ impl Review<'_> {
         if !text.contains('@') {
             return Ok(Vec::new());
         }
-        let team = self.programs.service().auth.members.team().await?;
+        let team = self.replicas.service().auth.members.team().await?;
         let members = team.0.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
         let claims = members.map(|member| Claims::of_everybody().of_member(member));
         let (readers, others): (Vec<_>, Vec<_>) = claims.partition(|it| role_in(it, meta).is_some());
@@ -162,9 +163,9 @@ impl Review<'_> {
     }
 
     async fn read<T: DeserializeOwned>(self, read: Read) -> Result<T, Problem> {
-        match self.programs.call(self.id, Call::new(self.claims, None, Task::Read(read))?).await?.body {
+        match self.replicas.call(self.id, Call::new(self.claims, None, Task::Read(read))?).await?.body {
             Body::Json(json) => serde_json::from_value(json).map_err(Problem::damaged),
-            Body::Content(..) => Err(Problem::damaged("the answer is no JSON")),
+            _ => Err(Problem::damaged("the answer is no JSON")),
         }
     }
 }

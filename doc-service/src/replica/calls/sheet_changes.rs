@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use rustidocs_calc::Values;
-use rustidocs_document::READ_ONLY_CLIENT;
 use rustidocs_document::history::shapes::{Change, Changes, RowChanges, Run, SheetChanges};
 use rustidocs_document::history::{Origin, Trace};
 use rustidocs_sheet::grid::address::column_name;
@@ -12,7 +11,7 @@ use rustidocs_sheet::{Axis, Cell, CellKey, Sheet, Workbook, cell_origin};
 use shared::limits::{CHANGES_CELLS_MAX, CHANGES_COLUMNS_MAX};
 
 use super::Problem;
-use super::workbook::WorkbookReplica;
+use crate::store::export::WorkbookState;
 
 /// One sheet in both versions. It may be missing in one of them.
 struct Pair<'w> {
@@ -27,8 +26,8 @@ type Place = (usize, bool, usize);
 /// Compares two states. Without an earlier one, every cell that has an author counts as added.
 pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8]) -> Result<Changes, Problem> {
     let old = before.map(Workbook::of_state).transpose().map_err(Problem::damaged)?;
-    let mut replica = WorkbookReplica::load(READ_ONLY_CLIENT, after).map_err(Problem::damaged)?;
-    let (values, new) = (replica.computed()?, replica.document.workbook());
+    let state = WorkbookState::from(Workbook::of_state(after).map_err(Problem::damaged)?);
+    let (values, new) = (state.values()?, &state.workbook);
     let deleted = old.iter().flat_map(Workbook::sheets).filter(|sheet| new.sheet(sheet.id()).is_none());
     let sheets = new.sheets().iter().chain(deleted).map(|sheet| {
         let pair = Pair {

@@ -1,9 +1,9 @@
-//! Texts for programs.
+//! API writes to text documents.
 
 use rustidocs_document::history::restore::restoring;
 use rustidocs_document::text::{self, with_lf};
 use rustidocs_document::update::walk::Id;
-use rustidocs_document::{BadUpdate, Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument, rich};
+use rustidocs_document::{BadUpdate, Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument};
 use rustidocs_editor::text::{apply_to_text, check_plain};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::now_ms;
@@ -11,72 +11,47 @@ use serde_json::{Value, json};
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::call::Format;
-use super::replica::Made;
-use super::seen::{Seen, Sight};
+use super::read_marks::{ReadMark, ReadMarks};
+use super::scratch::PendingEdit;
 use super::shapes::{CommandResult, CommandResults};
 use super::{Problem, commands};
 use crate::room::save::changes::Change;
 use crate::room::save::foreign;
 use crate::room::save::merge::Written;
-use crate::store::catalog::CatalogError;
-use crate::store::export;
 
 /// A text. What people have typed since a program read it stays when the program writes it.
-pub(super) struct TextReplica {
+pub(super) struct ScratchText {
     pub(super) document: TextDocument,
-    /// The states in which programs have read it. The session sets them before a new text comes.
-    pub(super) seen: Seen,
-    /// What the last call has told its program. The session takes it.
-    pub(super) sight: Option<Sight>,
+    /// The states in which programs have read it. The writer sets them before a new text comes.
+    pub(super) seen: ReadMarks,
+    /// What the last call has told its program. The writer takes it.
+    pub(super) mark: Option<ReadMark>,
 }
 
-impl TextReplica {
+impl ScratchText {
     pub(super) fn load(
         options: DocumentOptions,
         client: ClientId,
         state: &[u8],
-    ) -> Result<TextReplica, BadUpdate> {
+    ) -> Result<ScratchText, BadUpdate> {
         let document =
             TextDocument::of(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
-        Ok(TextReplica { document, seen: Seen::default(), sight: None })
+        Ok(ScratchText { document, seen: ReadMarks::default(), mark: None })
     }
 
-    /// Returns the document in a format, or `None` if it does not have that one.
-    pub(super) fn export(&mut self, format: Format) -> Result<Option<String>, Problem> {
-        let document = self.document.document();
-        let may_be_rich =
-            document.others() > 0 && matches!(format, Format::Markdown | Format::Html | Format::Json);
-        let rich = if may_be_rich { rich::read(document).map_err(Problem::damaged)? } else { None };
-        let exported = match (format, rich) {
-            (Format::Markdown, Some(rich)) => rich.to_markdown(),
-            (Format::Html, Some(rich)) => rich.to_html(),
-            (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
-            (Format::Text | Format::Markdown, _) => text::plain(document).map_err(Problem::damaged)?,
-            (Format::Json, None) => {
-                export::export(document, export::Format::Json).map_err(CatalogError::from)?
-            }
-            _ => return Ok(None),
-        };
-        self.sight = check_plain(&self.document)
-            .is_ok()
-            .then(|| Sight { read: self.document.visible().to_string(), written: None });
-        Ok(Some(exported))
-    }
-
-    pub(super) fn run(&mut self, request: Value, made: &mut Made) -> Result<Value, Problem> {
+    pub(super) fn run(&mut self, request: Value, pending: &mut PendingEdit) -> Result<Value, Problem> {
         let mut results = Vec::new();
         for (pointer, command) in commands::list(request)? {
-            results.push(self.command(&command, made).map_err(|problem| problem.within(&pointer))?);
+            results.push(self.command(&command, pending).map_err(|problem| problem.within(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
     }
 
-    fn command(&mut self, json: &Value, made: &mut Made) -> Result<CommandResult, Problem> {
-        made.check_time()?;
+    fn command(&mut self, json: &Value, pending: &mut PendingEdit) -> Result<CommandResult, Problem> {
+        pending.check_time()?;
         let command = commands::read(json)?;
         let outcome = apply_to_text(&mut self.document, command)?;
-        made.add(outcome.updates)?;
+        pending.add(outcome.updates)?;
         Ok(CommandResult { places: Some(outcome.places), ..CommandResult::default() })
     }
 
@@ -84,7 +59,7 @@ impl TextReplica {
         &mut self,
         bytes: &[u8],
         is_conditional: bool,
-        made: &mut Made,
+        pending: &mut PendingEdit,
     ) -> Result<(), Problem> {
         check_plain(&self.document)?;
         let written = std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not UTF-8"))?;
@@ -98,15 +73,19 @@ impl TextReplica {
         let (text, hunks) =
             Written { text: &with_lf(written), current: &current, changes, is_edited, now_ms }.merge();
         let update = foreign::update(&mut self.document, &text, &hunks);
-        made.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
+        pending.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
         let change = Change { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
-        self.sight = Some(Sight { read: current, written: Some((text, change)) });
+        self.mark = Some(ReadMark { read: current, written: Some((text, change)) });
         Ok(())
     }
 
     /// A plain text is changed only where it differs, so that carets and the letters of others keep their
     /// places. Returns the update for all else, which is still to be applied.
-    pub(super) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<Option<Vec<u8>>, Problem> {
+    pub(super) fn restore(
+        &mut self,
+        state: &[u8],
+        pending: &mut PendingEdit,
+    ) -> Result<Option<Vec<u8>>, Problem> {
         let earlier = TextDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
         let is_plain = has_plain_content(&earlier)? && has_plain_content(&self.document)?;
         if is_plain {
@@ -114,7 +93,7 @@ impl TextReplica {
             let (text, hunks) =
                 Written { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }.merge();
             let update = foreign::update(&mut self.document, &text, &hunks);
-            made.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
+            pending.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
         }
         let document = self.document.document();
         if !is_plain || document.others() + earlier.document().others() > 0 {

@@ -3,16 +3,12 @@
 use axum::http::StatusCode;
 use rustidocs_document::DocumentOptions;
 use rustidocs_document::history::shapes::Trashed;
-use rustidocs_editor::User;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
-use rustidocs_runtime::task;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
 use super::Problem;
-use super::call::{Body, Read};
-use super::replica::Replica;
 use crate::auth::Claims;
 use crate::room::request::NOTHING;
 use crate::room::save::load::{self, EncodedDocument};
@@ -31,8 +27,8 @@ use crate::store::history::versions::Marker;
 ///
 /// The service has no object store.
 pub fn history(service: &Service) -> Result<&History, Problem> {
-    let words = "this service keeps no versions and no trash: start it with --objects";
-    service.history.as_deref().ok_or_else(|| Problem::new(StatusCode::CONFLICT, "no_history", words))
+    let message = "this service keeps no versions and no trash: start it with --objects";
+    service.history.as_deref().ok_or_else(|| Problem::new(StatusCode::CONFLICT, "no_history", message))
 }
 
 /// Makes a version of all edits so far. Returns its position when it is saved.
@@ -73,42 +69,6 @@ pub async fn state(
     Ok((content.position, meta.options(), load::encode(&service.memory, meta.options(), content).await?))
 }
 
-/// Reads a version as the current document is read.
-///
-/// # Errors
-///
-/// The errors of [`state`]. Also if the document does not have the format.
-pub async fn read(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    version: &str,
-    read: Read,
-) -> Result<Body, Problem> {
-    let (_, options, document) = state(service, claims, id, version).await?;
-    read_state(service, claims, options, document, read).await
-}
-
-/// Reads any state as the current document is read.
-///
-/// # Errors
-///
-/// The state does not have the format, or cannot be loaded now.
-pub async fn read_state(
-    service: &Service,
-    claims: &Claims,
-    options: DocumentOptions,
-    EncodedDocument { update, weight, .. }: EncodedDocument,
-    read: Read,
-) -> Result<Body, Problem> {
-    let held = (service.turn(claims).await?, service.memory.copy(weight).await?);
-    let read = task::spawn_blocking(move || {
-        let _held = held;
-        Replica::load(options, &update)?.read(&User::writer(""), read)
-    });
-    read.await.map_err(Problem::damaged)?
-}
-
 /// Creates a document that has this content. Its log goes on after `position`.
 ///
 /// # Errors
@@ -142,8 +102,8 @@ pub async fn undelete(service: &Service, claims: &Claims, trashed: &Trashed) -> 
     drop(turn);
     match create(service, &meta, document, position).await {
         Err(CatalogError::Exists(id)) => {
-            let words = format!("another document has the id {id} now: it must be deleted first");
-            return Err(Problem::new(StatusCode::CONFLICT, "exists", words));
+            let message = format!("another document has the id {id} now: it must be deleted first");
+            return Err(Problem::new(StatusCode::CONFLICT, "exists", message));
         }
         created => created?,
     }

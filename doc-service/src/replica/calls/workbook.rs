@@ -1,136 +1,56 @@
-//! Workbooks for programs. Every change goes through the editor, except the replacement by a whole file.
+//! API writes to workbooks. Every change goes through the editor, except the replacement by a whole file.
 
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use rustidocs_calc::view::export::to_json;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_document::{Applied, BadUpdate, READ_ONLY_CLIENT};
-use rustidocs_editor::bounds::filled;
 use rustidocs_editor::reference::Scope;
 use rustidocs_editor::values::CellValue;
 use rustidocs_editor::{Bounds, Command, Notice, Operation, RangeRef, Refusal, User};
-use rustidocs_files::prose::Excerpt;
 use rustidocs_files::text::{self, TextForm};
-use rustidocs_files::{self as files, Losses, Options};
+use rustidocs_files::{self as files, Format, Losses, Options};
 use rustidocs_runtime::rng;
-use rustidocs_runtime::time::Duration;
-use rustidocs_sheet::{
-    Axis, Cell, CellRange, Change, Edit, Position, Sheet, SheetDocument, Workbook, formula,
-};
+use rustidocs_sheet::{Axis, CellRange, Change, Edit, Position, Sheet, SheetDocument, Workbook, formula};
 use serde_json::{Value, json};
-use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
+use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
-use super::call::{Format, Rendering};
-use super::excerpts;
-use super::replica::Made;
-use super::shapes::{CommandResult, CommandResults, RangeValues, Replaced};
+use super::scratch::PendingEdit;
+use super::shapes::{CommandResult, CommandResults, Replaced};
 use super::{Problem, commands};
-
-/// Time limit for the values of formulas. It is longer than a calculation may take.
-const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
+use crate::store::export::COMPUTE_DEADLINE;
 
 /// Most changes that wait for the evaluator. After more, it gets the whole workbook.
 const UNCOMPUTED_MAX: usize = 256;
 
 /// A workbook. Its formulas are computed only when somebody needs them.
-pub(crate) struct WorkbookReplica {
-    pub(crate) document: SheetDocument,
+pub(super) struct ScratchWorkbook {
+    pub(super) document: SheetDocument,
     evaluator: Option<EvaluatorClient>,
     /// Changes that the evaluator has not heard of.
     uncomputed: Vec<Change>,
 }
 
-impl WorkbookReplica {
-    pub(crate) fn load(client: ClientId, state: &[u8]) -> Result<WorkbookReplica, BadUpdate> {
+impl ScratchWorkbook {
+    pub(super) fn load(client: ClientId, state: &[u8]) -> Result<ScratchWorkbook, BadUpdate> {
         let document = SheetDocument::load(client, state)?;
-        Ok(WorkbookReplica { document, evaluator: None, uncomputed: vec![Change::Sheets] })
+        Ok(ScratchWorkbook { document, evaluator: None, uncomputed: vec![Change::Sheets] })
     }
 
-    pub(crate) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
+    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
         let (changes, applied) = self.document.apply(updates);
         self.changed(changes);
         applied
     }
 
-    pub(crate) fn values(
-        &mut self,
-        user: &User,
-        address: &str,
-        rendering: Rendering,
-    ) -> Result<Value, Problem> {
-        let values = self.computed()?;
-        self.document.set_input_context(user.context);
-        let workbook = self.document.workbook();
-        let (sheet, range) = place(workbook, address)?;
-        let range = filled(range, values.used(sheet));
-        if range.cells() > SHEET_CELLS_MAX {
-            return Err(Problem::too_large(format!("a read has at most {SHEET_CELLS_MAX} cells")));
-        }
-        let mut bytes = 0;
-        let mut cell = |row, col| {
-            let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
-            let value = match (rendering, sheet.cell(key)) {
-                (Rendering::Shown, _) => values.shown(sheet, key).into(),
-                (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
-                    workbook.typed(sheet, key).into()
-                }
-                (Rendering::Formulas, None) => Value::Null,
-                _ => values.json(sheet, key),
-            };
-            bytes += value.as_str().map_or(0, str::len);
-            let too_long = || Problem::too_large("these cells have too much text: read fewer at a time");
-            (bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
-        };
-        let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();
-        let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
-        Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
-    }
-
-    pub(crate) fn excerpt(&mut self, user: &User, address: &str) -> Result<Value, Problem> {
-        let values = self.computed()?;
-        self.document.set_input_context(user.context);
-        let workbook = self.document.workbook();
-        let (sheet, whole) = place(workbook, address)?;
-        let range = filled(whole, values.used(sheet));
-        let (rows, is_cut) = excerpts::rows(sheet, &values, range);
-        Ok(json!(Excerpt { range: name(sheet, range), rows, is_cut }))
-    }
-
-    pub(crate) fn chart(&mut self, user: &User, id: &str, is_dark: bool) -> Result<String, Problem> {
-        let values = self.computed()?;
-        self.document.set_input_context(user.context);
-        excerpts::chart(self.document.workbook(), &values, id, is_dark)
-    }
-
-    /// Returns the document in a format, or `None` if it does not have that one.
-    pub(crate) fn export(
-        &mut self,
-        format: Format,
-        sheet: Option<&str>,
-    ) -> Result<Option<(Vec<u8>, Losses)>, Problem> {
-        let file = file_format(format);
-        if file.is_none() && format != Format::Json {
-            return Ok(None);
-        }
-        let values = self.computed()?;
-        self.document.set_input_context(Default::default());
-        let workbook = self.document.workbook();
-        let Some(file) = file else {
-            return Ok(Some((to_json(workbook, &values).into_bytes(), Losses::default())));
-        };
-        let exported = files::export(workbook, &values, file, sheet).map_err(Problem::invalid)?;
-        Ok(Some((exported.bytes, exported.losses)))
-    }
-
     /// Enters values at an address, or in new rows.
-    pub(crate) fn enter(
+    pub(super) fn enter(
         &mut self,
         user: &mut User,
         address: Option<&str>,
         body: Value,
-        made: &mut Made,
+        pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         let Value::Object(mut fields) = body else {
             return Err(Problem::invalid(r#"the body must be {"values": rows}"#));
@@ -147,33 +67,39 @@ impl WorkbookReplica {
                 ("range".into(), json!(RangeRef::from(range))),
             ]);
         }
-        Ok(json!(self.command(user, commands::read(&fields.into())?, made)?))
+        Ok(json!(self.command(user, commands::read(&fields.into())?, pending)?))
     }
 
-    pub(crate) fn run(&mut self, user: &mut User, request: Value, made: &mut Made) -> Result<Value, Problem> {
+    pub(super) fn run(
+        &mut self,
+        user: &mut User,
+        request: Value,
+        pending: &mut PendingEdit,
+    ) -> Result<Value, Problem> {
         let mut results = Vec::new();
         // Undo takes back only commands of the same request.
         self.document.forget_author(user.id);
         for (pointer, command) in commands::list(request)? {
-            let result = made.check_time().and_then(|()| self.command(user, commands::read(&command)?, made));
+            let result =
+                pending.check_time().and_then(|()| self.command(user, commands::read(&command)?, pending));
             results.push(result.map_err(|problem| problem.within(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
     }
 
     /// Replaces the whole workbook by an xlsx file, or the values of one sheet by CSV or TSV.
-    pub(crate) fn replace(
+    pub(super) fn replace(
         &mut self,
         mut user: User,
         format: Format,
         file: &[u8],
         sheet: &str,
-        made: &mut Made,
+        pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         let (source, losses) = read_file(format, file, &user)?;
         if format == Format::Xlsx {
             let edit = self.document.replace_by(source.workbook()).map_err(Refusal::from)?;
-            self.publish(edit, made)?;
+            self.publish(edit, pending)?;
             return Ok(json!(Replaced { not_kept: Some(losses) }));
         }
         let (workbook, first) = (source.workbook(), Scope::new(source.workbook(), "")?.sheet);
@@ -195,23 +121,23 @@ impl WorkbookReplica {
         for operation in
             beside.into_iter().flatten().chain([Operation::SetValues { range, values, raw: false }])
         {
-            self.command(&mut user, operation.on(sheet), made)?;
+            self.command(&mut user, operation.on(sheet), pending)?;
         }
         Ok(json!(Replaced { not_kept: Some(losses) }))
     }
 
     /// Makes the workbook as it was in `state`, by a new edit.
-    pub(crate) fn restore(&mut self, state: &[u8], made: &mut Made) -> Result<(), Problem> {
+    pub(super) fn restore(&mut self, state: &[u8], pending: &mut PendingEdit) -> Result<(), Problem> {
         let earlier = SheetDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
         let edit = self.document.restore(&earlier).map_err(Problem::damaged)?;
-        self.publish(edit, made)
+        self.publish(edit, pending)
     }
 
     fn command(
         &mut self,
         user: &mut User,
         command: Command,
-        made: &mut Made,
+        pending: &mut PendingEdit,
     ) -> Result<CommandResult, Problem> {
         // A drop-down list may take its words from formulas.
         let needs_values = command.operation.needs_values() || self.document.workbook().has_validations();
@@ -219,7 +145,7 @@ impl WorkbookReplica {
         let adds_sheet = command.operation == Operation::AddSheet;
         let id = Scope::new(self.document.workbook(), &command.sheet)?.sheet.id().clone();
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
-        self.publish(outcome.edit, made)?;
+        self.publish(outcome.edit, pending)?;
         let workbook = self.document.workbook();
         let mut result = CommandResult {
             sheet: workbook.sheets().last().filter(|_| adds_sheet).map(|new| new.name().to_owned()),
@@ -228,7 +154,7 @@ impl WorkbookReplica {
         };
         if let Some((sheet, selection)) = workbook.sheet(&id).zip(outcome.selection) {
             result.range = Some(name(sheet, selection.range()));
-            made.cursor = sheet.cursor(&selection);
+            pending.cursor = sheet.cursor(&selection);
         }
         for notice in outcome.notices {
             match notice {
@@ -243,9 +169,9 @@ impl WorkbookReplica {
         Ok(result)
     }
 
-    fn publish(&mut self, edit: Edit, made: &mut Made) -> Result<(), Problem> {
+    fn publish(&mut self, edit: Edit, pending: &mut PendingEdit) -> Result<(), Problem> {
         self.changed(edit.changes);
-        made.add(edit.updates)
+        pending.add(edit.updates)
     }
 
     fn changed(&mut self, changes: Vec<Change>) {
@@ -256,7 +182,7 @@ impl WorkbookReplica {
     }
 
     /// Waits for the values of all formulas.
-    pub(crate) fn computed(&mut self) -> Result<Arc<Values>, Problem> {
+    fn computed(&mut self) -> Result<Arc<Values>, Problem> {
         let evaluator = match &mut self.evaluator {
             Some(evaluator) => evaluator,
             none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),
@@ -269,7 +195,7 @@ impl WorkbookReplica {
 }
 
 /// Finds the cells of an address, of a defined name, or of a whole sheet.
-pub(crate) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+pub(super) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
     let first = Scope::new(workbook, "")?.sheet.id();
     let cells =
         workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
@@ -277,25 +203,16 @@ pub(crate) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sh
     let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
     let sheet = workbook.sheet_named(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
     cells.or(sheet.map(|sheet| (sheet, CellRange::between(Position::default(), end)))).ok_or_else(|| {
-        let words =
+        let message =
             format!("there are no cells {address}: write A1:C9, Sheet2!B:B, a name, or the name of a sheet");
-        Problem::new(StatusCode::NOT_FOUND, "no_cell", words)
+        Problem::new(StatusCode::NOT_FOUND, "no_cell", message)
     })
 }
 
-fn name(sheet: &Sheet, range: CellRange) -> String {
+pub(super) fn name(sheet: &Sheet, range: CellRange) -> String {
     let mut name = String::new();
     formula::convert::push_sheet_name(&mut name, sheet.name());
     name + &range.name()
-}
-
-fn file_format(format: Format) -> Option<files::Format> {
-    match format {
-        Format::Csv => Some(files::Format::Csv),
-        Format::Tsv => Some(files::Format::Tsv),
-        Format::Xlsx => Some(files::Format::Xlsx),
-        _ => None,
-    }
 }
 
 /// Reads a file in a process of its own, and returns it as a new document.

@@ -1,18 +1,16 @@
 //! Spreadsheets in browsers. A browser gets what the visible cells show, and sends what the person does.
 //!
-//! For each sheet document with browsers there is one task. It joins the room of the document like any
-//! client, and holds one replica of the document with its evaluator. So a browser shows the same as a
-//! window, computed by the same code.
+//! The requests run on the document's replica, so the web app shows the same as the desktop app, calculated
+//! by the same code.
 //!
 //! # Layout
 //!
-//! - [`socket`]: the WebSocket of one browser. [`view_outbox`]: what waits to be sent to it.
-//!   [`pages`]: the newest connection of each page.
-//! - [`open`]: the sheets that are open in browsers. [`actor`]: the task of one sheet.
+//! - `browsers`: schedules requests and view updates. [`view_outbox`]: the next update for one browser.
+//!   [`pages`]: the newest connection of each tab.
 //! - [`session`]: the state of one sheet: requests go in, edits and view updates come out. It has no socket.
 //!   `session::commands` calls the editor. [`layouts`]: where cells stood when people wrote formulas.
 //! - [`client`]: the state of one browser. [`request`]: messages from it. [`view_update`]: messages to it.
-//! - [`people`]: the selections of others. [`summary`]: sums of a selection. [`search`]: finds cells.
+//! - [`summary`]: sums of a selection. [`search`]: finds cells.
 //! - [`tables`]: answers about sorting and filters. [`charts`]: pictures of charts.
 //!
 //! # The protocol
@@ -44,6 +42,7 @@
 //! `done` is the number of the last action that was carried out or refused. `saved` is the number of the last
 //! one that is saved: on the disk of every server that could take over.
 
+pub(super) mod browsers;
 pub mod charts;
 pub mod client;
 mod layouts;
@@ -56,8 +55,6 @@ mod summary;
 pub mod tables;
 pub mod view_outbox;
 pub mod view_update;
-
-pub use super::registry::OpenSheets;
 
 #[cfg(test)]
 mod typescript_test;

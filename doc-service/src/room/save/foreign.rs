@@ -35,7 +35,7 @@ use super::load;
 use super::merge::Written;
 use super::snapshot::{self, Stored, WHOLE_LOG};
 use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
-use crate::store::export::{self, Format};
+use crate::store::export;
 use crate::store::memory::Memory;
 
 /// Field of `doc:{ID}:meta` with the reason why a value was refused.
@@ -143,7 +143,7 @@ async fn take_one(
             }
         }
     }
-    commands.extend(set_missing(&meta));
+    commands.extend(set_missing(meta));
     Ok(stored.replace(client, commands).await?)
 }
 
@@ -198,13 +198,13 @@ impl ForeignValue {
         let refused = |why, restored| Refused { why, restored };
         let document = self.load(READ_ONLY_CLIENT).ok_or(refused(DAMAGED, None))?;
         if self.kind != Kind::Text {
-            let restored = export::export(&document, Format::Csv).ok();
+            let restored = export::readable(&document).ok();
             return Err(refused(
                 "the values of a sheet are not taken from here: write to its cells",
                 restored,
             ));
         }
-        let current = export::export(&document, Format::Text).map_err(|_| refused(DAMAGED, None))?;
+        let current = export::readable(&document).map_err(|_| refused(DAMAGED, None))?;
         let overwritten = self.overwritten.as_deref().unwrap_or(&current);
         self.merge_text(document, &current, overwritten)
             .map_err(|why| refused(why, Some(overwritten.to_owned())))

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use rustidocs_calc::has_formulas;
 use rustidocs_catalog::set_missing;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::people::Author;
@@ -12,7 +13,7 @@ use rustidocs_document::{Document, DocumentOptions, Kind, READ_ONLY_CLIENT, text
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId, State};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
-use rustidocs_runtime::time::now_ms;
+use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 use rustidocs_sheet::Workbook;
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
@@ -24,13 +25,20 @@ use super::load::{Size, is_edit};
 use super::snapshot::{self, Stored};
 use super::{foreign, lease};
 use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
-use crate::store::export::{self, ExportError};
+use crate::store::export::{ExportError, LiveWorkbooks, WorkbookState};
 use crate::store::history::History;
 use crate::store::history::keeping::Trimmed;
 use crate::store::memory::{self, Memory};
 
 /// Number of attempts of a save. An attempt fails if another client has written meanwhile.
 const TRIES: usize = 6;
+
+/// Pauses, in milliseconds, before each attempt to find the replica at the room's revision. The two differ
+/// while an edit travels between them.
+const REPLICA_PAUSES_MS: [u64; 5] = [0, 5, 15, 40, 100];
+
+/// Time limit for all those attempts.
+const REPLICA_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Input of a save.
 #[derive(Debug)]
@@ -39,6 +47,8 @@ pub struct Job {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
+    /// The source of formula values.
+    pub live_workbooks: Arc<LiveWorkbooks>,
     /// The history, if the service has an object store.
     pub history: Option<Arc<History>>,
     /// The memory for copies of the document.
@@ -87,6 +97,8 @@ pub enum Ask {
     MergeState(Bytes, oneshot::Sender<()>),
     /// Tells if the room has heard updates before this save that were not in the log.
     HasUnlogged(oneshot::Sender<bool>),
+    /// Returns the revision of the document, unless it is broken.
+    Revision(oneshot::Sender<Option<u64>>),
     /// Gives the content of the document. The room does not answer if it must load the document again.
     Capture {
         /// True if the state is needed too.
@@ -312,7 +324,7 @@ impl Job {
             (self.id.clone(), self.options.kind, self.position, stored.readable().clone());
         let readable = match content {
             Content::Text(text) => text,
-            Content::Sheet(workbook) => match task::spawn_blocking(move || export::csv(&workbook)).await {
+            Content::Sheet(workbook) => match self.csv(*workbook).await {
                 Ok(Ok(csv)) => csv,
                 // The older snapshot stays.
                 Ok(Err(ExportError::NotComputed)) => {
@@ -339,6 +351,31 @@ impl Job {
             (commands, old.as_str() != Some(&readable))
         });
         Ok(writing.await?)
+    }
+
+    /// Returns the snapshot of a workbook, as of its capture or later. The replica recalculates only what has
+    /// changed, so its values are preferred.
+    async fn csv(&self, captured: Workbook) -> Result<Result<String, ExportError>, task::JoinError> {
+        let (needs_values, captured) =
+            task::spawn_blocking(move || (has_formulas(&captured), captured)).await?;
+        // A replica would keep a closing room open.
+        let live = if needs_values && !self.is_last {
+            timeout(REPLICA_DEADLINE, self.replica_state()).await.ok().flatten()
+        } else {
+            None
+        };
+        task::spawn_blocking(move || live.unwrap_or_else(|| captured.into()).readable()).await
+    }
+
+    async fn replica_state(&self) -> Option<WorkbookState> {
+        for pause_ms in REPLICA_PAUSES_MS {
+            sleep(Duration::from_millis(pause_ms)).await;
+            let (revision, state) = self.live_workbooks.state(&self.id).await?;
+            if revision == self.ask(Ask::Revision).await.ok()?? {
+                return Some(state);
+            }
+        }
+        None
     }
 
     /// Checks that a state can be loaded. Returns the commands that replace the log by it, and its size.

@@ -10,7 +10,7 @@ use rustidocs_runtime::time::{Duration, timeout};
 use super::load::Size;
 use super::snapshot;
 use crate::store::catalog::{Catalog, CatalogError, Meta};
-use crate::store::export::{self, ExportError, Format};
+use crate::store::export::{self, ExportError};
 
 /// Longest wait until published edits are saved.
 const SAVED_DEADLINE: Duration = Duration::from_secs(20);
@@ -34,7 +34,7 @@ impl Whole {
         if weight > weight_max {
             return Err(CatalogError::TooBig(weight));
         }
-        match export::read(kind, &state, if kind == Kind::Sheet { Format::Csv } else { Format::Text }) {
+        match export::readable_state(kind, &state) {
             Err(ExportError::NotComputed) => Ok(Whole { state, readable: None }),
             readable => Ok(Whole { state, readable: Some(readable?) }),
         }

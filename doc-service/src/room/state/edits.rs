@@ -157,7 +157,7 @@ impl Room {
         let (weight, inserts) = Update::measure(&edit.update).unwrap_or_default();
         let growth = weight.growth() + edit.weight_behind + begun;
         let reason = if self.document.is_broken() {
-            CloseReason::ClusterAway("the document is being reloaded".into())
+            CloseReason::reloading()
         } else {
             match self.size.admit(growth, inserts.is_empty(), now) {
                 // Whoever brings nothing new may stay in a full document.

@@ -15,7 +15,7 @@ const WEIGHT_MAX: usize = 1 << 28;
 
 fn size(weight: usize) -> DocumentSize {
     let reservation = Arc::new(Memory::new(4 * WEIGHT_MAX)).reserve();
-    DocumentSize::new(reservation, 1, Size { bytes: 0, weight }, Size::default()).unwrap()
+    DocumentSize::new(reservation, Size { bytes: 0, weight }, Size::default()).unwrap()
 }
 
 fn room_of(weight: usize) -> (Room, Instant) {

@@ -49,6 +49,11 @@ impl std::error::Error for CloseReason {}
 const WORDS_BYTES_MAX: usize = 123;
 
 impl CloseReason {
+    /// Returns the reason for closing a document that must be loaded again.
+    pub fn reloading() -> CloseReason {
+        CloseReason::ClusterAway("the document is being reloaded".into())
+    }
+
     /// Returns true if a new connection would not help.
     pub fn is_final(&self) -> bool {
         (4400..4500).contains(&self.code())

@@ -18,19 +18,22 @@ use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// Server-sent events, as curl gets them.
-struct Events(Lines);
+pub(super) struct Events(Lines);
 
 impl Events {
-    fn open(service: &Service, path: &str, after: &Value) -> Events {
+    pub(super) fn open(service: &Service, path: &str, after: &Value) -> Events {
         let (address, header) = (
             format!("http://{}/documents/{path}", service.address()),
             format!("Last-Event-ID: {}", after.as_str().unwrap_or("")),
         );
-        Events(Lines::of("curl", &["--silent", "--no-buffer", "--header", &header, &address]))
+        Events(Lines::of(
+            "curl",
+            &["--silent", "--no-buffer", "--max-time", "120", "--header", &header, &address],
+        ))
     }
 
     /// Returns the next event, and its id apart from it.
-    fn next(&mut self) -> (Value, Value) {
+    pub(super) fn next(&mut self) -> (Value, Value) {
         let mut id = Value::Null;
         loop {
             match self.0.next().split_once(": ") {
@@ -46,7 +49,7 @@ impl Events {
     }
 }
 
-fn create(service: &Service, body: Value) {
+pub(super) fn create(service: &Service, body: Value) {
     assert_eq!(request(service, "POST", "/documents", Some(body)).status, 201);
 }
 

@@ -4,6 +4,7 @@ mod control;
 mod events;
 mod examples;
 mod http;
+mod replica;
 mod roots;
 
 use std::collections::BTreeSet;

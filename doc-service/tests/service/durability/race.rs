@@ -20,6 +20,7 @@ use crate::support::ws::{new_doc, typed};
 async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
     let (room, mut asked) = mpsc::channel(1);
     let mut job = Job {
+        live_workbooks: Default::default(),
         client: client.clone(),
         memory: Arc::new(Memory::new(1 << 30)),
         id: notes(),
@@ -55,6 +56,7 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
                 reply.send(()).unwrap();
             }
             Ask::HasUnlogged(reply) => reply.send(false).unwrap(),
+            Ask::Revision(reply) => reply.send(None).unwrap(),
         }
     }
     let saved = save.await.unwrap();

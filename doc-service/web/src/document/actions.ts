@@ -62,6 +62,6 @@ export function downloads(info: DocumentInfo): MenuItem[] {
   })
   if (info.kind === 'sheet') return [file('Excel', 'xlsx'), file('CSV', 'csv')]
   // A title such as `notes.txt` has its ending.
-  const source = { ...file('Markdown', 'markdown'), ...(/\.[a-z]+$/i.test(info.title) && { label: messages.download }) }
+  const source = { ...file('Markdown', 'bundle'), ...(/\.[a-z]+$/i.test(info.title) && { label: messages.download }) }
   return [source, file('HTML', 'html'), file('Word', 'docx')]
 }

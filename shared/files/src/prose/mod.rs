@@ -7,7 +7,8 @@
 //!
 //! ```
 //! use rustidocs_files::process::read_texts;
-//! use rustidocs_files::prose::{Format, Text};
+//! use rustidocs_files::Format;
+//! use rustidocs_files::prose::Text;
 //!
 //! let docx = Text::new("Plan", "# Plan\n\nBring **tea**.\n").export(Format::Docx)?;
 //! let read = read_texts(&docx.bytes, "Plan.docx")?;
@@ -43,7 +44,7 @@ pub use archive::zip;
 pub use excerpt::{Excerpt, ExcerptCell};
 pub use notes::{Note, Notes, fitted, is_text};
 pub(crate) use notes::{read, read_clipboard};
-pub use text::{Content, Format, Text, TextFile};
+pub use text::{Content, Text, TextFile};
 
 /// Most notes in one archive.
 const NOTES_MAX: usize = 500;

@@ -14,18 +14,8 @@ use super::{
     too_much_content, zip,
 };
 use crate::FileError;
+use crate::Format;
 use crate::losses::{Losses, Lost};
-
-/// A kind of file that a text can become.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
-    /// Its source. With pictures, it is a zip file that has them in the folder `pictures`.
-    Markdown,
-    /// One page that has its pictures inside.
-    Html,
-    /// Office Open XML (ECMA-376), as Word writes it.
-    Docx,
-}
 
 /// The content of an [`Embed`].
 #[derive(Debug, Clone)]
@@ -63,27 +53,6 @@ pub struct TextFile {
     pub content_type: &'static str,
     /// Parts of the text that it does not keep.
     pub losses: Losses,
-}
-
-impl Format {
-    /// Reads the word of a format in an address.
-    pub fn named(word: &str) -> Option<Format> {
-        match word {
-            "markdown" => Some(Format::Markdown),
-            "html" => Some(Format::Html),
-            "docx" => Some(Format::Docx),
-            _ => None,
-        }
-    }
-
-    /// Returns the media type. Markdown with pictures has that of zip instead.
-    pub fn content_type(self) -> &'static str {
-        match self {
-            Format::Markdown => "text/markdown; charset=utf-8",
-            Format::Html => "text/html; charset=utf-8",
-            Format::Docx => "application/vnd.openxmlformats-officedocument.wordprocessingml.document",
-        }
-    }
 }
 
 impl Text {
@@ -131,7 +100,7 @@ impl Text {
         if self.bytes > CONTENT_BYTES_MAX { Err(too_much_content()) } else { Ok(()) }
     }
 
-    /// Makes a file.
+    /// Creates an HTML, docx or [`Format::Bundle`] file.
     ///
     /// # Errors
     ///
@@ -139,7 +108,7 @@ impl Text {
     pub fn export(&self, format: Format) -> Result<TextFile, FileError> {
         let mut losses = Losses::default();
         let (bytes, ending) = match format {
-            Format::Markdown => return self.markdown(),
+            Format::Bundle => return self.markdown(),
             Format::Html => {
                 let source = self.expanded(&mut losses)?;
                 let body = to_html::body(&Pieces::of(&source, self, &mut losses), self)?;
@@ -150,6 +119,7 @@ impl Text {
                 (flow, losses) = self.flow()?;
                 (docx::write(&flow, self, &self.title)?, "docx")
             }
+            _ => return Err(FileError::WrongFormat),
         };
         Ok(TextFile { bytes, name: self.file_name(ending), content_type: format.content_type(), losses })
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{Cursor, Read, Write};
 
-use rust_xlsxwriter::{Format, Formula, Note, Worksheet, XlsxError};
+use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Formula, Note, Worksheet, XlsxError};
 use rustidocs_calc::{Value, Values};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::exchange::imported_workbook::{
@@ -70,6 +70,9 @@ pub(crate) fn write(
     let mut ranges = formula::names_of_ranges(&book.names);
     ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
     let mut file = rust_xlsxwriter::Workbook::new();
+    // The zip epoch instead of the current time, so that equal content gives equal bytes.
+    let created = ExcelDateTime::from_ymd(1980, 1, 1).map_err(damaged)?;
+    file.set_properties(&DocProperties::new().set_creation_datetime(&created));
     file.set_zip_compression_level(COMPRESSION_LEVEL);
     let mut tables = Tables { workbook, names: &names, plain: Vec::new() };
     for (sheet, own) in book.sheets.iter().zip(workbook.sheets()) {

@@ -13,7 +13,7 @@ use utoipa::IntoParams;
 use super::DocumentPath;
 use crate::api::http::HttpError;
 use crate::auth::{Claims, Denied, Role};
-use crate::replica::calls::Programs;
+use crate::replica::Replicas;
 use crate::replica::calls::comments::Review;
 
 /// Most bytes of a command. Its three texts fit, also if JSON escapes every character.
@@ -36,12 +36,12 @@ struct Listing {
 #[utoipa::path(get, path = "/documents/{id}/comments", tag = "comments", operation_id = "list_comments",
     params(DocumentPath, Listing), responses((status = 200, description = "The threads.", body = ThreadList)))]
 pub(crate) async fn list(
-    programs: &Programs,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let review = Review { programs, id, claims, role: programs.service().auth.role(claims, id).await? };
+    let review = Review { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
     let Listing { known, places, name } = Query::try_from_uri(&parts.uri)?.0;
     let list = review.list(known.as_deref(), name.as_deref(), places.unwrap_or(true)).await?;
     Ok(Json(list).into_response())
@@ -53,7 +53,7 @@ pub(crate) async fn list(
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),
     responses((status = 200, description = "It is saved.", body = ChangedThread)))]
 pub(crate) async fn change(
-    programs: &Programs,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     parts: &Parts,
@@ -61,7 +61,7 @@ pub(crate) async fn change(
 ) -> Result<Response, HttpError> {
     let body = to_bytes(body, COMMAND_BYTES_MAX).await;
     // The right may end while the body comes.
-    let role = programs.service().auth.role(claims, id).await?;
+    let role = replicas.service().auth.role(claims, id).await?;
     if role < Role::Comment {
         return Err(Denied::Role(Role::Comment).into());
     }
@@ -71,5 +71,5 @@ pub(crate) async fn change(
     let too_long = format!("the body was cut off, or has more than {COMMAND_BYTES_MAX} bytes");
     let json = serde_json::from_slice(&body.map_err(|_| HttpError::too_large(too_long))?)
         .map_err(|error| HttpError::bad_request(format!("the body is not JSON: {error}")))?;
-    Ok(Json(Review { programs, id, claims, role }.change(&json).await?).into_response())
+    Ok(Json(Review { replicas, id, claims, role }.change(&json).await?).into_response())
 }

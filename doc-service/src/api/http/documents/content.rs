@@ -9,34 +9,33 @@ use std::sync::Arc;
 use axum::Json;
 use axum::body::to_bytes;
 use axum::extract::{FromRequestParts, Query, Request, State};
-use axum::http::header::{
-    ACCEPT, ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, IF_MATCH, VARY,
-};
+use axum::http::header::{ACCEPT, ALLOW, CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_MATCH};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::percent_decode_str;
-use rustidocs_document::people::member::Action;
+use rustidocs_files::Format;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX, PROGRAM_JSON_BYTES_MAX};
 use shared::names::DocumentId;
 use utoipa::IntoParams;
 
 use super::DocumentPath;
 use super::excerpts::{self, ChartPath};
-use super::files::{Binary, NOT_KEPT};
 use super::pictures::{self, PicturePath};
+use super::upload::Binary;
 use super::versions::{self, VersionPath};
-use super::{comments, events};
+use super::{comments, events, export};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::Role;
-use crate::replica::calls::call::{Body, Format, Idempotency, Read, Rendering, Task, Write};
+use crate::auth::{Claims, Role};
+use crate::replica::Replicas;
+use crate::replica::calls::call::{Idempotency, Read, Rendering, Task, Write};
 use crate::replica::calls::shapes::{
     AnyCommand, CommandResult, CommandResults, NewRows, NewValues, RangeValues, Replaced,
 };
-use crate::replica::calls::{Answer, Call, Problem, Programs};
+use crate::replica::calls::{Answer, Call, Problem};
 
 /// The part of a document that an address names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,7 +96,10 @@ pub(crate) struct ReadContent {
     #[param(inline)]
     format: Option<Format>,
     /// The name of the sheet, for CSV and TSV.
-    sheet: Option<String>,
+    pub(super) sheet: Option<String>,
+    /// The locale of the live ranges in a text document. An unknown locale is ignored.
+    #[param(example = "de_DE")]
+    pub(super) locale: Option<String>,
 }
 
 /// Query of a write.
@@ -138,7 +140,7 @@ pub(crate) struct Conditions<'h> {
 type Asked = Result<(Task, Option<String>), HttpError>;
 
 /// Answers the requests for these addresses, and lets all others pass.
-pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, next: Next) -> Response {
+pub async fn intercept(State(replicas): State<Arc<Replicas>>, request: Request, next: Next) -> Response {
     let uri = request.uri().clone();
     // This is a read of a document whose own name ends in such a way, as `notes/content` does.
     let has_format =
@@ -150,7 +152,7 @@ pub async fn intercept(State(programs): State<Arc<Programs>>, request: Request, 
         }
         // Without this header, the router would name the methods of `/documents/{*id}`.
         Some((id, resource)) => {
-            ([(ALLOW, resource.methods())], answer(&programs, id, resource, request).await).into_response()
+            ([(ALLOW, resource.methods())], answer(&replicas, id, resource, request).await).into_response()
         }
         None => next.run(request).await,
     }
@@ -222,24 +224,26 @@ impl<'h> Conditions<'h> {
     }
 
     /// Adds them to the call of a request with this body.
-    pub(crate) fn on(self, call: Call, parts: &Parts, body: &[u8]) -> Result<Call, Problem> {
+    pub(crate) fn on(self, mut call: Call, parts: &Parts, body: &[u8]) -> Result<Call, Problem> {
         let address = parts.uri.path_and_query().map_or("", |address| address.as_str());
         let idempotency =
             self.idempotency_key.map(|key| Idempotency::new(key, &[address.as_bytes(), b"\n", body]));
-        Ok(Call { if_match: revisions(self.if_match), idempotency: idempotency.transpose()?, ..call })
+        call.options.if_match = revisions(self.if_match);
+        call.options.idempotency = idempotency.transpose()?;
+        Ok(call)
     }
 }
 
 async fn answer(
-    programs: &Arc<Programs>,
+    replicas: &Arc<Replicas>,
     id: &str,
     resource: Resource<'_>,
     request: Request,
 ) -> Result<Response, HttpError> {
-    let (service, (mut parts, body)) = (programs.service(), request.into_parts());
+    let (service, (mut parts, body)) = (replicas.service(), request.into_parts());
     let id = decoded(id).and_then(|id| id.parse::<DocumentId>().map_err(HttpError::bad_request));
     if resource == Resource::Events {
-        return events::follow(programs.clone(), id, parts).await;
+        return events::follow(replicas.clone(), id, parts).await;
     }
     let (Caller(claims), id) = (Caller::from_request_parts(&mut parts, service).await?, id?);
     let is_content = matches!(
@@ -253,18 +257,19 @@ async fn answer(
     );
     match resource {
         Resource::Comments if parts.method.is_safe() => {
-            return comments::list(programs, &claims, &id, &parts).await;
+            return comments::list(replicas, &claims, &id, &parts).await;
         }
-        Resource::Comments => return comments::change(programs, &claims, &id, &parts, body).await,
+        Resource::Comments => return comments::change(replicas, &claims, &id, &parts, body).await,
         _ => {}
     }
     let role = if parts.method.is_safe() && is_content { Role::Read } else { Role::Write };
     service.auth.allow(&claims, &id, role).await?;
-    let asked = excerpts::Asked { programs, claims: &claims, id: &id, parts: &parts };
+    let asked = excerpts::Asked { replicas, claims: &claims, id: &id, parts: &parts };
     match resource {
         Resource::Excerpt(range) => {
             return excerpts::cells(asked, RangePath { range: decoded(range)? }).await;
         }
+        Resource::Content if role == Role::Read => return read_content(replicas, &claims, &id, &parts).await,
         Resource::Charts => return excerpts::charts(asked).await,
         Resource::Chart(chart) => return excerpts::chart(asked, ChartPath { chart: decoded(chart)? }).await,
         Resource::Pictures => return pictures::add(service, &claims, &id, body).await,
@@ -274,23 +279,20 @@ async fn answer(
         }
         Resource::Versions => return versions::name(service, &claims, &id, &parts, body).await,
         Resource::Version(version) => {
-            return versions::read(service, &claims, &id, VersionPath { version }, &parts).await;
+            return versions::read(replicas, &claims, &id, VersionPath { version }, &parts).await;
         }
         Resource::Restore(version) => {
-            return versions::restore(programs, &claims, &id, VersionPath { version }, &parts).await;
+            return versions::restore(replicas, &claims, &id, VersionPath { version }, &parts).await;
         }
         Resource::Changes(version) => {
             return versions::changes(service, &claims, &id, VersionPath { version }, &parts).await;
         }
-        Resource::Revert => return versions::revert(programs, &claims, &id, &parts, body).await,
+        Resource::Revert => return versions::revert(replicas, &claims, &id, &parts, body).await,
         _ => {}
     }
     let (mut sent, mut _place) = (bytes::Bytes::new(), None);
-    let (task, locale) = if role == Role::Read {
-        match resource {
-            Resource::Values(range) => read_values(RangePath { range: decoded(range)? }, &parts)?,
-            _ => read_content(&parts)?,
-        }
+    let (task, locale) = if let (Role::Read, Resource::Values(range)) = (role, resource) {
+        read_values(RangePath { range: decoded(range)? }, &parts)?
     } else {
         let bytes_max = if resource == Resource::Content { FILE_BYTES_MAX } else { PROGRAM_JSON_BYTES_MAX };
         let length = text(&parts.headers, CONTENT_LENGTH.as_str())?.and_then(|length| length.parse().ok());
@@ -312,11 +314,7 @@ async fn answer(
         }
     };
     let call = Conditions::of(&parts)?.on(Call::new(&claims, locale.as_deref(), task)?, &parts, &sent)?;
-    let answer = programs.call(&id, call).await?;
-    if let Body::Content(format, ..) = &answer.body {
-        service.auth.audit.record(&claims, Action::Exported, Some(&id), format.media_type()).await;
-    }
-    Ok(response(answer))
+    Ok(response(replicas.call(&id, call).await?))
 }
 
 /// Reads cells.
@@ -332,15 +330,26 @@ fn read_values(RangePath { range }: RangePath, parts: &Parts) -> Asked {
     responses((status = 200, description = "The document.", content(
         (String = "text/plain"), (String = "text/markdown"), (String = "text/html"), (String = "text/csv"),
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
+        (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-fn read_content(parts: &Parts) -> Asked {
-    Ok((Task::Read(content_wanted(parts)?), None))
+async fn read_content(
+    replicas: &Replicas,
+    claims: &Claims,
+    id: &DocumentId,
+    parts: &Parts,
+) -> Result<Response, HttpError> {
+    let (formats, ReadContent { sheet, locale, .. }) = content_wanted(parts)?;
+    let call = Call::new(claims, None, Task::Read(Read::Content(formats, sheet)))?;
+    let Answer { revision, body } = replicas.call(id, Conditions::of(parts)?.on(call, parts, &[])?).await?;
+    Ok((etag(revision), export::respond(replicas, claims, id, body, locale.as_deref(), None).await?)
+        .into_response())
 }
 
-pub(crate) fn content_wanted(parts: &Parts) -> Result<Read, HttpError> {
-    let ReadContent { format, sheet } = Query::try_from_uri(&parts.uri)?.0;
+/// Returns the acceptable formats, best first, and the query.
+pub(crate) fn content_wanted(parts: &Parts) -> Result<(Vec<Format>, ReadContent), HttpError> {
+    let query: ReadContent = Query::try_from_uri(&parts.uri)?.0;
     let accept = text(&parts.headers, ACCEPT.as_str())?.unwrap_or("*/*");
-    Ok(Read::Content(format.map_or_else(|| accepted(accept), |one| vec![one]), sheet))
+    Ok((query.format.map_or_else(|| accepted(accept), |one| vec![one]), query))
 }
 
 /// Writes cells, from the first cell of the range on.
@@ -386,28 +395,13 @@ fn write_json(parts: &Parts, body: &[u8], write: impl FnOnce(Value) -> Write) ->
     Ok((Task::Write(write(json)), locale))
 }
 
-pub(crate) fn response(Answer { revision, body }: Answer) -> Response {
-    let mut response = body_response(body);
-    response.headers_mut().extend(format!("\"{revision:016x}\"").parse().ok().map(|tag| (ETAG, tag)));
-    response
+/// Responds with the JSON result of a call.
+pub(crate) fn response(answer: Answer) -> Response {
+    (etag(answer.revision), [(CACHE_CONTROL, "no-store")], Json(answer.into_json())).into_response()
 }
 
-pub(crate) fn body_response(body: Body) -> Response {
-    let mut response = match body {
-        Body::Json(json) => Json(json).into_response(),
-        Body::Content(format, bytes, losses) => {
-            let charset = if format.media_type().starts_with("text/") { "; charset=utf-8" } else { "" };
-            let headers = [(VARY, "accept"), (CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'")];
-            let mut response =
-                ([(CONTENT_TYPE, format!("{}{charset}", format.media_type()))], headers, bytes)
-                    .into_response();
-            let not_kept = json!(losses).to_string().parse().ok().filter(|_| !losses.is_empty());
-            not_kept.into_iter().for_each(|losses| _ = response.headers_mut().insert(NOT_KEPT, losses));
-            response
-        }
-    };
-    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response
+fn etag(revision: u64) -> [(HeaderName, String); 1] {
+    [(ETAG, format!("\"{revision:016x}\""))]
 }
 
 /// Returns the formats that `Accept` takes, the best first (RFC 9110, 12.5.1).

@@ -27,7 +27,8 @@ use crate::api::sockets::incoming::Incoming;
 use crate::api::sockets::rate::Rate;
 use crate::api::sockets::socket::{self, broken, enter, hang_up};
 use crate::auth::{Authorization, Role};
-use crate::replica::calls::{Call, Problem, Programs};
+use crate::replica::Replicas;
+use crate::replica::calls::{Call, Problem};
 use crate::replica::events::Follower;
 use crate::replica::events::event::{Event, id_of};
 use crate::runtime::outbox::CloseReason;
@@ -76,7 +77,7 @@ struct Commands {
         description = "The id of the last event that arrived. The events go on after it, or begin with the content.")),
     responses((status = 200, description = "The events.", content_type = "text/event-stream", body = Event)))]
 pub async fn follow(
-    programs: Arc<Programs>,
+    replicas: Arc<Replicas>,
     id: Result<DocumentId, HttpError>,
     mut parts: Parts,
 ) -> Result<Response, HttpError> {
@@ -95,28 +96,28 @@ pub async fn follow(
     let Ok(upgrade) = upgrade else {
         let (id, token, after) = asked?;
         let authorization =
-            enter(programs.service(), &incoming, token.as_deref(), id).await.map_err(Problem::from)?;
-        return server_sent(&programs, authorization, after).await;
+            enter(replicas.service(), &incoming, token.as_deref(), id).await.map_err(Problem::from)?;
+        return server_sent(&replicas, authorization, after).await;
     };
     Ok(accept(upgrade, PROGRAM_JSON_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, token, after) = match asked {
             Ok(asked) => asked,
-            Err(error) => return turn_away(socket, programs.service(), error).await,
+            Err(error) => return turn_away(socket, replicas.service(), error).await,
         };
-        match enter(programs.service(), &incoming, token.as_deref(), id).await {
-            Ok(authorization) => serve(socket, &incoming, &programs, &authorization, after).await,
-            Err(reason) => socket::turn_away(socket, programs.service(), &reason).await,
+        match enter(replicas.service(), &incoming, token.as_deref(), id).await {
+            Ok(authorization) => serve(socket, &incoming, &replicas, &authorization, after).await,
+            Err(reason) => socket::turn_away(socket, replicas.service(), &reason).await,
         }
     }))
 }
 
 async fn server_sent(
-    programs: &Programs,
+    replicas: &Replicas,
     authorization: Authorization,
     after: Option<String>,
 ) -> Result<Response, HttpError> {
-    let permit = programs.service().auth.quotas.take(authorization.claims(), None).map_err(Problem::from)?;
-    let follower = programs.feeds.follow(authorization.document(), after).await?;
+    let permit = replicas.service().auth.quotas.take(authorization.claims(), None).map_err(Problem::from)?;
+    let follower = replicas.registry.follow(authorization.document(), after).await?;
     let ended = Box::pin(async move {
         let _permit = permit;
         authorization.ended().await
@@ -168,25 +169,26 @@ fn error(problem: Problem, request: Value) -> Bytes {
 async fn serve(
     socket: WebSocket,
     incoming: &Incoming,
-    programs: &Programs,
+    replicas: &Replicas,
     authorization: &Authorization,
     after: Option<String>,
 ) {
     let (came_at, (mut sink, mut stream)) = (Instant::now(), socket.split());
     let served = async {
-        let _permit = programs.service().auth.quotas.take(authorization.claims(), None)?;
-        let follower = programs.feeds.follow(authorization.document(), after).await.map_err(|problem| {
-            if problem.status.is_client_error() {
-                CloseReason::BadAddress(problem.words)
-            } else {
-                CloseReason::ClusterAway(problem.words)
-            }
-        })?;
+        let _permit = replicas.service().auth.quotas.take(authorization.claims(), None)?;
+        let follower =
+            replicas.registry.follow(authorization.document(), after).await.map_err(|problem| {
+                if problem.status.is_client_error() {
+                    CloseReason::BadAddress(problem.message)
+                } else {
+                    CloseReason::ClusterAway(problem.message)
+                }
+            })?;
         tokio::select! {
             biased;
             denied = authorization.ended() => Err(denied.into()),
             ended = write(&follower, &mut sink) => ended,
-            ended = read(programs, authorization, incoming, &follower, &mut stream) => ended,
+            ended = read(replicas, authorization, incoming, &follower, &mut stream) => ended,
         }
     };
     if let Err(reason) = served.await {
@@ -213,7 +215,7 @@ async fn write(follower: &Follower, sink: &mut SplitSink<WebSocket, Message>) ->
 
 /// Carries out the client's messages, one after the other, until it is gone or must be closed.
 async fn read(
-    programs: &Programs,
+    replicas: &Replicas,
     authorization: &Authorization,
     incoming: &Incoming,
     follower: &Follower,
@@ -226,7 +228,9 @@ async fn read(
             Err(_) if incoming.has_sign_of_life() => continue,
             Err(_) => return Err(CloseReason::Idle),
             Ok(None | Some(Ok(Message::Close(_)))) => return Ok(()),
-            Ok(Some(Ok(Message::Text(text)))) => follower.tell(answer(programs, authorization, &text).await),
+            Ok(Some(Ok(Message::Text(text)))) => {
+                follower.notify(answer(replicas, authorization, &text).await)
+            }
             Ok(Some(Ok(Message::Binary(_)))) => {
                 return Err(CloseReason::Refused("commands are JSON in text frames".into()));
             }
@@ -243,16 +247,16 @@ async fn read(
     }
 }
 
-async fn answer(programs: &Programs, authorization: &Authorization, text: &str) -> Bytes {
+async fn answer(replicas: &Replicas, authorization: &Authorization, text: &str) -> Bytes {
     let message = serde_json::from_str::<Value>(text);
     let request = message.as_ref().map_or(Value::Null, |message| message["request"].clone());
     let carried_out = async {
         let (claims, id) = (authorization.claims(), authorization.document());
-        programs.service().auth.allow(claims, id, Role::Write).await.map_err(CloseReason::from)?;
+        replicas.service().auth.allow(claims, id, Role::Write).await.map_err(CloseReason::from)?;
         let Commands { commands, locale, if_match, idempotency_key, .. } =
             message.and_then(serde_json::from_value).map_err(Problem::invalid)?;
         let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
-        programs.call(id, Call::of_commands(claims, commands, locale, if_match, key)?).await
+        replicas.call(id, Call::of_commands(claims, commands, locale, if_match, key)?).await
     };
     match carried_out.await {
         Ok(answer) => {

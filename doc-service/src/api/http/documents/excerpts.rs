@@ -17,9 +17,10 @@ use super::content::{RangePath, response};
 use crate::api::http::HttpError;
 use crate::api::http::query::Switch;
 use crate::auth::Claims;
+use crate::replica::Replicas;
 use crate::replica::calls::call::{Body, Read, Task};
 use crate::replica::calls::excerpts::Charts;
-use crate::replica::calls::{Answer, Call, Programs};
+use crate::replica::calls::{Answer, Call};
 
 /// The chart in an address.
 #[derive(Debug, IntoParams)]
@@ -45,7 +46,7 @@ struct Reader {
 
 /// Such a request, of somebody who may read the workbook.
 pub(crate) struct Asked<'a> {
-    pub(crate) programs: &'a Programs,
+    pub(crate) replicas: &'a Replicas,
     pub(crate) claims: &'a Claims,
     pub(crate) id: &'a DocumentId,
     pub(crate) parts: &'a Parts,
@@ -54,9 +55,9 @@ pub(crate) struct Asked<'a> {
 impl Asked<'_> {
     async fn read(&self, read: impl FnOnce(bool) -> Read) -> Result<Answer, HttpError> {
         let Reader { locale, dark } = Query::try_from_uri(&self.parts.uri)?.0;
-        let call = Call::new(self.claims, None, Task::Read(read(dark == Switch::On)))?;
-        let locale = locale.and_then(|name| Locale::known(&name)).unwrap_or_default();
-        Ok(self.programs.call(self.id, Call { locale, ..call }).await?)
+        let mut call = Call::new(self.claims, None, Task::Read(read(dark == Switch::On)))?;
+        call.options.locale = locale.and_then(|name| Locale::known(&name)).unwrap_or_default();
+        Ok(self.replicas.call(self.id, call).await?)
     }
 }
 

@@ -1,57 +1,34 @@
-//! `/files`: makes documents from a file. Documents as such files are in [`crate::api::http::documents`].
+//! `/files`: makes documents from a file. Documents as such files are in [`super::export`].
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
-use axum::extract::{FromRequest, Query, Request, State};
+use axum::extract::{Query, Request, State};
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
-use axum::response::{IntoResponse, Response};
-use bytes::Bytes;
 use rustidocs_document::Kind;
 use rustidocs_document::update::entries;
-use rustidocs_files::export::Exported;
 use rustidocs_files::text::{self, Preview, TextForm};
-use rustidocs_files::{Format, Imported, Losses, Options, process, prose};
+use rustidocs_files::{Imported, Losses, Options, process, prose};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::task;
-use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::Locale;
 use rustidocs_sheet::document::genesis::genesis;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use shared::limits::FILE_BYTES_MAX;
-use shared::names::DocumentId;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
 use super::text_files;
+use super::upload::{Binary, receive};
 use crate::api::http::query::Switch;
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, Place};
 use crate::replica::calls::Problem;
 use crate::replica::calls::call::locale;
-use crate::room::save::load::EncodedDocument;
 use crate::room::save::whole::Whole;
 use crate::service::Service;
-use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
-use crate::store::export;
-
-/// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
-pub(crate) const NOT_KEPT: &str = "x-not-kept";
-
-/// Longest wait for a place.
-const PLACE_DEADLINE: Duration = Duration::from_secs(20);
-
-/// Longest time until a file has arrived.
-const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
-
-/// The bytes of a file.
-#[derive(Debug, ToSchema)]
-#[schema(value_type = String, format = Binary)]
-pub struct Binary(pub Bytes);
+use crate::store::catalog::{Catalog, Meta, NewDocument};
 
 /// A document that was made from a file.
 #[derive(Debug, Serialize, ToSchema)]
@@ -195,58 +172,4 @@ pub async fn import(
         task::spawn(async move { sheet.create(&service.catalog, &meta, LogId::START).await.map(|()| meta) });
     let meta = made.await.map_err(HttpError::unavailable)??;
     Ok((StatusCode::CREATED, Json(json!(ImportedDocument { meta, not_kept: losses, others: Vec::new() }))))
-}
-
-/// Waits for a place, and then for the file in a request. Files that come at the same time could take all
-/// memory.
-pub(crate) async fn receive(
-    service: &Service,
-    claims: &Claims,
-    request: Request,
-) -> Result<(Place, Bytes), HttpError> {
-    let place = timeout(PLACE_DEADLINE, service.files.take(claims.holder())).await;
-    let place = place.map_err(|_| CatalogError::Busy)?;
-    let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
-        .await
-        .map_err(|_| HttpError::too_slow("the file did not arrive in time"))?
-        .map_err(|_| HttpError::too_large(format!("a file has at most {FILE_BYTES_MAX} bytes")))?;
-    Ok((place, file))
-}
-
-/// Returns the format of a file that a request for a document names, if it is one. A csv file of all sheets
-/// is no file for other programs.
-pub(crate) fn wanted(format: Option<&str>, sheet: Option<&str>) -> Option<Format> {
-    match format {
-        Some("xlsx") => Some(Format::Xlsx),
-        Some("tsv") => Some(Format::Tsv),
-        Some("csv") if sheet.is_some() => Some(Format::Csv),
-        _ => None,
-    }
-}
-
-/// Answers with a document as a file.
-pub(crate) async fn download(
-    service: &Service,
-    claims: &Claims,
-    id: &DocumentId,
-    format: Format,
-    sheet: Option<String>,
-) -> Result<Response, HttpError> {
-    let turn = service.turn(claims).await?;
-    let file = move |document: EncodedDocument| {
-        let _turn = turn;
-        export::file(document.kind, &document.update, format, sheet.as_deref())
-    };
-    let Exported { bytes, losses } = service.export(id, file).await?;
-    Ok(tell_losses(([(CONTENT_TYPE, format.content_type())], bytes).into_response(), &losses))
-}
-
-/// Adds the header [`NOT_KEPT`], if something is lost.
-pub(crate) fn tell_losses(mut response: Response, losses: &Losses) -> Response {
-    if !losses.is_empty()
-        && let Ok(losses) = json!(losses).to_string().parse()
-    {
-        response.headers_mut().insert(NOT_KEPT, losses);
-    }
-    response
 }

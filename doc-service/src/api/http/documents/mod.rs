@@ -1,32 +1,26 @@
-//! `/documents`: create, list, read, rename, delete.
+//! `/documents`: create, list, rename, delete. Each submodule serves one part of a document.
 
 pub(crate) mod comments;
 pub mod content;
 pub mod events;
 pub(crate) mod excerpts;
+pub mod export;
 pub mod files;
 pub(crate) mod pictures;
 pub mod roots;
 pub mod shortcuts;
 pub(crate) mod text_files;
 pub mod trash;
+pub mod upload;
 pub(crate) mod versions;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
-use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
-use bytes::Bytes;
-use futures_util::stream;
 use rustidocs_document::catalog::{Listed, View};
-use rustidocs_document::people::member::Action;
-use rustidocs_files::prose;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
@@ -34,12 +28,9 @@ use utoipa::{IntoParams, ToSchema};
 use super::{Caller, HttpError, NoQuery};
 use crate::auth::Role;
 use crate::auth::gate::Visible;
-use crate::replica::calls::Programs;
 use crate::service::Service;
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
-use crate::store::export::{self, Format};
 use crate::store::search::Wanted;
-use files::Binary;
 
 /// The document in an address.
 #[derive(Debug, IntoParams)]
@@ -83,31 +74,6 @@ pub struct List {
     offset: usize,
     /// Most documents in the answer.
     limit: Option<usize>,
-}
-
-/// Query of `GET /documents/{ID}`.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct Read {
-    /// `text`, `markdown`, `html`, `docx`, `csv`, `tsv`, `xlsx`, `json` (the default), or `info` for the
-    /// metadata.
-    #[param(pattern = "^(text|markdown|html|docx|csv|tsv|xlsx|json|info)$")]
-    format: Option<String>,
-    /// Name of the only sheet that is wanted.
-    sheet: Option<String>,
-    /// The way in which the ranges in a text show numbers and dates. An unknown one stands for the default.
-    #[param(example = "de_DE")]
-    locale: Option<String>,
-}
-
-impl Read {
-    fn checked(self) -> Result<Read, HttpError> {
-        if self.sheet.is_some() && !matches!(self.format.as_deref(), Some("csv" | "tsv")) {
-            return Err(HttpError::bad_request("only the formats csv and tsv take the name of a sheet"));
-        }
-        Ok(self)
-    }
 }
 
 /// Body of `PATCH /documents/{ID}`.
@@ -175,86 +141,6 @@ pub async fn list(
     };
     let may_create = service.auth.may_create(&claims, None, None).await.is_ok();
     Ok(Json(DocumentList { documents, role, may_create }))
-}
-
-/// Returns the current document as `text`, `csv` (the values of a sheet) or `json` (everything), as a file
-/// for other programs (`markdown`, `html`, `docx`; `xlsx`, `tsv`, or `csv` with the name of one sheet), or
-/// only its metadata (`info`).
-///
-/// # Errors
-///
-/// The sender lacks the right, the document is unknown or has no such format, or it cannot be loaded now.
-#[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
-    params(DocumentPath, Read), responses((status = 200, description = "The document.", content(
-        (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
-        (String = "text/tab-separated-values"), (String = "text/markdown"), (String = "text/html"),
-        (Binary = "application/zip"),
-        (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
-        (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
-pub async fn read(
-    State(service): State<Arc<Service>>,
-    Extension(programs): Extension<Arc<Programs>>,
-    Caller(claims): Caller,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<Read>, QueryRejection>,
-) -> Result<Response, HttpError> {
-    let (id, Read { format, sheet, locale }) = (document_id(id)?, query?.0.checked()?);
-    service.auth.allow(&claims, &id, Role::Read).await?;
-    if format.as_deref() == Some("info") {
-        return Ok(Json(service.info(&id).await?).into_response());
-    }
-    let name = format.as_deref().unwrap_or("json");
-    let response = match files::wanted(Some(name), sheet.as_deref()) {
-        Some(file) => files::download(&service, &claims, &id, file, sheet).await?,
-        None if let Some(file) = prose::Format::named(name) => {
-            text_files::download(&programs, &claims, &id, file, locale.as_deref()).await?
-        }
-        None => {
-            let format: Format = name.parse().map_err(HttpError::bad_request)?;
-            ([(CONTENT_TYPE, format.content_type())], service.read(&claims, &id, format).await?)
-                .into_response()
-        }
-    };
-    service.auth.audit.record(&claims, Action::Exported, Some(&id), name).await;
-    Ok(response)
-}
-
-/// Answers like [`read`], without a body and its length. So it does not load the document.
-///
-/// # Errors
-///
-/// The sender lacks the right, the document is unknown or has no such format, or the cluster does not answer.
-pub async fn exists(
-    State(service): State<Arc<Service>>,
-    Caller(claims): Caller,
-    id: Result<Path<String>, PathRejection>,
-    query: Result<Query<Read>, QueryRejection>,
-) -> Result<Response, HttpError> {
-    let (id, Read { format, sheet, .. }) = (document_id(id)?, query?.0.checked()?);
-    service.auth.allow(&claims, &id, Role::Read).await?;
-    if format.as_deref() == Some("info") {
-        return Ok(Json(service.info(&id).await?).into_response());
-    }
-    let kind = service.options(&id).await?.kind;
-    let content_type = match files::wanted(format.as_deref(), sheet.as_deref()) {
-        Some(file) => {
-            export::check_file(kind, file).map_err(CatalogError::from)?;
-            file.content_type()
-        }
-        None if let Some(file) = format.as_deref().and_then(prose::Format::named) => {
-            text_files::check_kind(kind)?;
-            file.content_type()
-        }
-        None => {
-            let format: Format =
-                format.as_deref().unwrap_or("json").parse().map_err(HttpError::bad_request)?;
-            export::check(kind, format).map_err(CatalogError::from)?;
-            format.content_type()
-        }
-    };
-    // For an empty body, axum would write the length 0.
-    let unknown = Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
-    Ok(([(CONTENT_TYPE, content_type)], unknown).into_response())
 }
 
 /// Gives a document a new title, or puts it into a folder.

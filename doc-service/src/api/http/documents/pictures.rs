@@ -12,7 +12,7 @@ use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::DocumentPath;
-use super::files::Binary;
+use super::upload::Binary;
 use crate::api::http::HttpError;
 use crate::auth::{Claims, Role};
 use crate::service::Service;

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use rustidocs_document::Kind;
 use rustidocs_document::people::member::Action;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
@@ -103,7 +104,10 @@ pub async fn copy(
     let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder), keep_deleted };
     let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
     let with_source = |content: EncodedDocument| {
-        let source = export::read(content.kind, &content.update, export::Format::Text);
+        let source = match content.kind {
+            Kind::Text => export::readable_state(Kind::Text, &content.update),
+            Kind::Sheet => Ok(String::new()),
+        };
         Ok((source.unwrap_or_default(), content))
     };
     let (turn, (source, content)) = (service.turn(&claims).await?, service.export(&id, with_source).await?);

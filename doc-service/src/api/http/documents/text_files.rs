@@ -1,39 +1,30 @@
-//! Texts from files and as files, and `/pastes/{ID}`: pasted HTML as Markdown. [`super::files`] and
-//! [`crate::api::http::documents`] hand their requests on.
+//! Imports text documents from files, and `/pastes/{ID}`: converts pasted HTML to Markdown.
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, Request, State};
-use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
-use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use rustidocs_document::{Kind, TextDocument};
 use rustidocs_files::losses::Lost;
-use rustidocs_files::prose::{Content, Excerpt, Format, Note, Notes, Text, TextFile, fitted};
+use rustidocs_files::prose::{Note, Notes, fitted};
 use rustidocs_files::{Losses, process};
-use rustidocs_markdown::Embed;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::task;
-use rustidocs_sheet::Locale;
 use serde::{Deserialize, Serialize};
-use shared::names::DocumentId;
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 use utoipa::{IntoParams, ToSchema};
 
-use super::files::{receive, tell_losses};
+use super::upload::receive;
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
 use crate::auth::{Claims, Role};
-use crate::replica::calls::call::{Body, Read, Task};
-use crate::replica::calls::{Call, Problem, Programs};
-use crate::room::save::load::EncodedDocument;
+use crate::replica::calls::Problem;
 use crate::room::save::whole::Whole;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
-use crate::store::export;
 
 /// Query of `POST /pastes/{ID}`.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -152,57 +143,6 @@ pub(crate) async fn create(
     Ok(made.await.map_err(HttpError::unavailable)??)
 }
 
-/// Answers with a text as a file. It has the ranges that the sender may read, as they are shown in `locale`.
-pub(crate) async fn download(
-    programs: &Programs,
-    claims: &Claims,
-    id: &DocumentId,
-    format: Format,
-    locale: Option<&str>,
-) -> Result<Response, HttpError> {
-    let (service, locale) = (programs.service(), locale.filter(|name| Locale::known(name).is_some()));
-    let meta = service.info(id).await?;
-    check_kind(meta.kind)?;
-    // Texts with all their pictures, at the same time, could take all memory.
-    let _place = service.files.take(claims.holder()).await;
-    let source = service.export(id, |document: EncodedDocument| export::markdown(&document.update)).await?;
-    let mut text = Text::new(&meta.title, source);
-    let embeds;
-    (embeds, text) = in_turn(service, claims, move || Ok((text.embeds(), text))).await?;
-    for embed in embeds {
-        let content = match (&embed, &service.history) {
-            (Embed::Picture(name), Some(history)) => {
-                history.picture(&meta, name).await?.map(|bytes| Content::Picture(bytes.into()))
-            }
-            (Embed::Range { document, range }, _) => {
-                let call = Call::new(claims, locale, Task::Read(Read::Excerpt(range.clone())))?;
-                cells(programs, claims, document, call).await.map(Content::Cells)
-            }
-            _ => None,
-        };
-        content.map(|content| text.add(&embed, content)).transpose().map_err(HttpError::bad_request)?;
-    }
-    let TextFile { bytes, content_type, losses, .. } =
-        in_turn(service, claims, move || text.export(format).map_err(HttpError::bad_request)).await?;
-    let policy = "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'";
-    let response = ([(CONTENT_TYPE, content_type), (CONTENT_SECURITY_POLICY, policy)], bytes).into_response();
-    Ok(tell_losses(response, &losses))
-}
-
-/// Checks that a kind of document can be such a file.
-pub(crate) fn check_kind(kind: Kind) -> Result<(), HttpError> {
-    let refusal = || HttpError::bad_request("sheets cannot be exported as markdown, html or docx");
-    if kind == Kind::Text { Ok(()) } else { Err(refusal()) }
-}
-
-/// Reads a range. The answer does not tell a sheet that is missing from one that the sender may not read.
-async fn cells(programs: &Programs, claims: &Claims, id: &str, call: Call) -> Option<Excerpt> {
-    let id = id.parse().ok()?;
-    programs.service().auth.allow(claims, &id, Role::Read).await.ok()?;
-    let Body::Json(answer) = programs.call(&id, call).await.ok()?.body else { return None };
-    serde_json::from_value(answer).ok()
-}
-
 async fn keep_pictures(
     service: &Service,
     meta: &Meta,
@@ -224,7 +164,7 @@ fn whole(text: &str, weight_max: usize) -> Result<Whole, HttpError> {
 }
 
 /// Does long work on another thread, when it is the sender's turn.
-async fn in_turn<T: Send + 'static>(
+pub(super) async fn in_turn<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     work: impl FnOnce() -> Result<T, HttpError> + Send + 'static,

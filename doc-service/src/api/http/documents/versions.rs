@@ -19,12 +19,13 @@ use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::DocumentPath;
-use super::content::{Conditions, ReadContent, body_response, content_wanted, response};
-use super::files::Binary;
+use super::content::{Conditions, ReadContent, content_wanted, response};
+use super::upload::Binary;
 use crate::api::http::{HttpError, NoQuery};
 use crate::auth::Claims;
+use crate::replica::Replicas;
 use crate::replica::calls::call::{Task, Write};
-use crate::replica::calls::{Call, Problem, Programs, changes, versions};
+use crate::replica::calls::{Call, Problem, changes, reads, versions};
 use crate::service::Service;
 use crate::store::history::versions::{Marker, Undone};
 
@@ -139,17 +140,19 @@ pub(crate) async fn name(
     params(DocumentPath, VersionPath, ReadContent), responses((status = 200, description = "The version.", content(
         (String = "text/plain"), (String = "text/markdown"), (String = "text/html"), (String = "text/csv"),
         (String = "text/tab-separated-values"), (Object = "application/json"), (Binary = "application/vnd.yjs.update"),
+        (Binary = "application/zip"), (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
         (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
 pub(crate) async fn read(
-    service: &Service,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     VersionPath { version }: VersionPath<'_>,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let body = versions::read(service, claims, id, version, content_wanted(parts)?).await?;
-    service.auth.audit.record(claims, Action::Exported, Some(id), format!("version {version}")).await;
-    Ok(body_response(body))
+    let (service, (formats, query)) = (replicas.service(), content_wanted(parts)?);
+    let (_, _, document) = versions::state(service, claims, id, version).await?;
+    let body = reads::export(service, claims, document, formats, query.sheet).await?;
+    super::export::respond(replicas, claims, id, body, query.locale.as_deref(), Some(version)).await
 }
 
 /// Tells who has changed what: word by word in a text, and cell by cell in a sheet.
@@ -171,23 +174,23 @@ pub(crate) async fn changes(
     operation_id = "restore_version", params(DocumentPath, VersionPath, Conditions),
     responses((status = 200, description = "The edit is saved.", body = Restored)))]
 pub(crate) async fn restore(
-    programs: &Programs,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     VersionPath { version }: VersionPath<'_>,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
     Query::<NoQuery>::try_from_uri(&parts.uri).map(drop)?;
-    let (after, _, earlier) = versions::state(programs.service(), claims, id, version).await?;
+    let (after, _, earlier) = versions::state(replicas.service(), claims, id, version).await?;
     let undone = Undone { after: (after.ms, after.sequence), by: None };
-    go_back(programs, claims, id, (Write::Restore(earlier.update), undone), parts).await
+    go_back(replicas, claims, id, (Write::Restore(earlier.update), undone), parts).await
 }
 
 /// Takes back all that one person or link has done since a time, as a new edit. The work of all others stays.
 #[utoipa::path(post, path = "/documents/{id}/revert", tag = "versions", params(DocumentPath), request_body = Revert,
     responses((status = 200, description = "The edit is saved.", body = Restored)))]
 pub(crate) async fn revert(
-    programs: &Programs,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     parts: &Parts,
@@ -196,22 +199,22 @@ pub(crate) async fn revert(
     let Revert { author, since } = json(parts, body).await?;
     let after = since.checked_sub(1).map_or(LogId::START, |ms| LogId { ms, sequence: u64::MAX });
     // Two of these at the same time would both bring back what was deleted.
-    let _only = programs.service().reverts.take(Some(id.to_string())).await;
-    let update = changes::revert(programs.service(), claims, id, author.clone(), after).await?;
+    let _only = replicas.service().reverts.take(Some(id.to_string())).await;
+    let update = changes::revert(replicas.service(), claims, id, author.clone(), after).await?;
     let undone = Undone { after: (after.ms, after.sequence), by: Some(author) };
-    go_back(programs, claims, id, (Write::Revert(update), undone), parts).await
+    go_back(replicas, claims, id, (Write::Revert(update), undone), parts).await
 }
 
 async fn go_back(
-    programs: &Programs,
+    replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     (write, undone): (Write, Undone),
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let (service, asked) = (programs.service(), serde_json::to_vec(&undone).unwrap_or_default());
+    let (service, asked) = (replicas.service(), serde_json::to_vec(&undone).unwrap_or_default());
     let call = Conditions::of(parts)?.on(Call::new(claims, None, Task::Write(write))?, parts, &asked)?;
-    let answer = programs.call(id, call).await?;
+    let answer = replicas.call(id, call).await?;
     let detail = match &undone.by {
         Some(author) => format!("without the edits of {}", author.name.as_deref().unwrap_or("somebody")),
         None => format!("version {}-{}", undone.after.0, undone.after.1),

@@ -26,11 +26,11 @@ Look after documents:
   GET    /documents                                   the list; ?search= &folder= &workspace= &offset= &limit=
                                                       &view=recent, starred or shared
   POST   /documents                                   a new one: {\"kind\": \"text\" or \"sheet\", \"title\": \"…\"}
-  GET    /documents/ID?format=text                    as it is now: text, csv (a sheet), json; info: only its title and times
+  GET    /documents/ID?format=text                    any format of /content; info: only its title and times
   GET    /documents/ID?format=xlsx                    a sheet as a file; tsv, csv: one sheet, &sheet=NAME
   POST   /files?title=                                a new sheet from the xlsx, ods, csv or tsv file in the body;
                                                       &id= &workspace= &locale= &encoding= &separator= &decimal= &preview=1
-  GET    /documents/ID?format=docx                    a text as a file; html; markdown (a zip if it has pictures)
+  GET    /documents/ID?format=docx                    a text as a file; html; bundle (Markdown, zipped with its images)
   POST   /files?name=plan.docx                        a new text from md, txt, html or docx; texts from a zip; &lossless=1
   POST   /pastes/ID                                   the HTML in the body as Markdown for this text
   PATCH  /documents/ID                                {\"title\": \"…\", \"folder\": \"Projects/2026\"}
@@ -45,7 +45,8 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
   PUT    /documents/ID/values/A1                      {\"values\": [[\"tea\", 3, \"=B1*2\"]]}
   POST   /documents/ID/rows                           the same, after the last row
   POST   /documents/ID/edits                          [{\"do\": \"append\", \"text\": \"Hello\"}]: commands of the editor
-  GET    /documents/ID/content                        by Accept, or ?as=text, markdown, html, csv, tsv, xlsx, json or yjs
+  GET    /documents/ID/content                        by Accept, or ?as=text, markdown, bundle, html, docx, csv, tsv, xlsx,
+                                                      json, raw or yjs
   PUT    /documents/ID/content                        by Content-Type
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
   GET    /documents/ID/comments                       its threads, with the places of their words or cells

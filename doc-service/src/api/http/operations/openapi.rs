@@ -23,7 +23,7 @@ use crate::replica::calls::call::ProblemDetails;
     // Relative to this file, so it is right behind a proxy too.
     servers((url = ".")),
     paths(
-        documents::list, documents::create, documents::read, documents::rename, documents::delete,
+        documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
         content::read_values, content::write_values, content::append_rows, content::edit,
         content::read_content, content::write_content, events::follow, pictures::add, pictures::read,
         excerpts::cells, excerpts::charts, excerpts::chart,

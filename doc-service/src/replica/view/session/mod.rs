@@ -6,17 +6,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::BadUpdate;
 use rustidocs_document::people::Author;
 use rustidocs_document::people::Role;
 use rustidocs_document::people::person::Person;
+use rustidocs_document::{Applied, BadUpdate};
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Bounds, Refusal, User};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustidocs_sheet::document::changes::REORDERED;
-use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, Position, SheetDocument, SheetId};
+use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, InputContext, Position, SheetDocument, SheetId};
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
+use tokio::sync::Notify;
 
 use super::charts;
 use super::client::SheetClient;
@@ -28,6 +29,7 @@ use super::view_update::ShownNotice;
 use crate::auth::Rights;
 use crate::replica::presence::People;
 use crate::runtime::outbox::CloseReason;
+use crate::store::export::WorkbookState;
 
 mod commands;
 mod queries;
@@ -46,7 +48,9 @@ const FRAME_PAUSE_FACTOR: u32 = 4;
 /// One sheet document and its browsers.
 pub struct SheetSession {
     document: SheetDocument,
+    /// Started when values are first needed.
     evaluator: Option<EvaluatorClient>,
+    on_values: Arc<Notify>,
     values: Arc<Values>,
     /// Number of rows and columns with content, for each sheet for which it is known.
     used: BTreeMap<SheetId, Position>,
@@ -70,12 +74,13 @@ pub struct SheetSession {
 }
 
 impl SheetSession {
-    /// Makes the state of a document whose encoded form had `bytes` bytes. Without an evaluator, formulas
-    /// show nothing.
-    pub fn new(document: SheetDocument, bytes: usize, evaluator: Option<EvaluatorClient>) -> SheetSession {
-        let mut session = SheetSession {
+    /// Makes the state of a document whose encoded form had `bytes` bytes. `on_values` is notified when
+    /// formulas have new values.
+    pub fn new(document: SheetDocument, bytes: usize, on_values: Arc<Notify>) -> SheetSession {
+        SheetSession {
             document,
-            evaluator,
+            evaluator: None,
+            on_values,
             values: Arc::default(),
             used: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -90,11 +95,30 @@ impl SheetSession {
             drawn: charts::Drawn::default(),
             online: true,
             broken: false,
-        };
-        if let Some(evaluator) = &mut session.evaluator {
-            evaluator.load(session.document.workbook());
         }
-        session
+    }
+
+    /// Returns the document.
+    pub fn document(&self) -> &SheetDocument {
+        &self.document
+    }
+
+    /// Captures the workbook with its values, for a reader on another thread.
+    pub fn state(&mut self, context: InputContext) -> WorkbookState {
+        self.start_evaluator();
+        let checkpoint = self.evaluator.as_ref().map(EvaluatorClient::checkpoint);
+        WorkbookState { workbook: self.document.workbook().for_reader(context), checkpoint }
+    }
+
+    fn start_evaluator(&mut self) {
+        if self.evaluator.is_some() {
+            return;
+        }
+        let on_values = self.on_values.clone();
+        match EvaluatorClient::spawn(move || on_values.notify_one()) {
+            Ok(evaluator) => self.evaluator.insert(evaluator).load(self.document.workbook()),
+            Err(error) => tracing::error!(%error, "failed to start a thread for formulas"),
+        }
     }
 
     /// Adds a browser.
@@ -111,6 +135,7 @@ impl SheetSession {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
             return Err(CloseReason::Full("people in this sheet"));
         }
+        self.start_evaluator();
         let Some(first) = self.document.workbook().first_shown() else {
             return Err(CloseReason::Damaged("the document has no sheet".into()));
         };
@@ -200,26 +225,17 @@ impl SheetSession {
         self.online = online;
     }
 
-    /// Returns the state vector of the document.
-    pub fn known(&self) -> StateVector {
-        self.document.document().state_vector()
-    }
-
     /// Returns the update that a peer lacks. `None` if the document is broken.
     pub fn missing(&self, known: &StateVector) -> Option<Vec<u8>> {
         self.document.document().encode_since(known).ok()
     }
 
-    /// Applies updates of the room.
-    pub fn receive(&mut self, updates: &[Bytes]) {
-        let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
-        let (changes, outcomes) = self.document.apply(&updates);
-        for bad in outcomes.into_iter().filter_map(Result::err) {
-            tracing::warn!(%bad, "a sheet does not take an update of its room");
-            self.broken |= matches!(bad, BadUpdate::Engine | BadUpdate::NoRoom);
-        }
+    /// Applies updates from the room. Returns whether the workbook changed, and the result of each.
+    pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<Applied, BadUpdate>>) {
+        let (changes, results) = self.document.apply(updates);
         self.bytes += updates.iter().map(|update| update.len()).sum::<usize>();
         self.changed(&changes);
+        (!changes.is_empty(), results)
     }
 
     /// Takes the new values of formulas.
@@ -231,6 +247,7 @@ impl SheetSession {
         }
         self.touch_charts();
         let shown: BTreeSet<SheetId> = self.clients.values().map(|client| client.sheet.clone()).collect();
+        self.used.retain(|sheet, _| shown.contains(sheet));
         for sheet in shown {
             let changed = self.values.changed_since(&before, &sheet);
             self.touch(&sheet, &changed);
@@ -448,7 +465,7 @@ mod tests {
 
     #[test]
     fn who_looks_elsewhere_all_the_time_gets_the_latest_view_after_a_pause() {
-        let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, None);
+        let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, Arc::default());
         let view_outbox = ViewOutbox::new(Arc::default());
         let id = session.join(view_outbox.clone(), Rights { write: true }, Author::default()).unwrap();
         let (now, took) = (Instant::now(), Duration::from_millis(20));

@@ -22,7 +22,7 @@ const TRIES: usize = 4;
 
 /// The value of `doc:{ID}:seen`.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Seen {
+pub(super) struct ReadMarks {
     /// The text that a program has read or written last.
     pub(super) text: Option<String>,
     /// The changes that lead back from there, the newest first.
@@ -31,24 +31,33 @@ pub(super) struct Seen {
 
 /// What a program has learnt of a text by one call.
 #[derive(Debug, Clone)]
-pub(super) struct Sight {
+pub(super) struct ReadMark {
     pub(super) read: String,
     /// The text that it has written instead, and the difference.
     pub(super) written: Option<(String, Change)>,
 }
 
-impl Seen {
-    pub(super) async fn read(client: &Client, id: &DocumentId) -> Result<Seen, ClientError> {
-        Ok(Seen::of(&client.call(Command::new("GET").key(id.seen_key())).await?))
+impl ReadMarks {
+    pub(super) async fn read(client: &Client, id: &DocumentId) -> Result<ReadMarks, ClientError> {
+        Ok(ReadMarks::of(&client.call(Command::new("GET").key(id.seen_key())).await?))
     }
 
-    /// Adds a sight to the value in the cluster.
-    pub(super) async fn record(client: &Client, id: &DocumentId, sight: Sight) -> Result<(), Problem> {
+    /// Stores a mark in the cluster. Failure is only logged, so that reads work while the cluster rejects
+    /// writes. A later `PUT` then replaces the current text.
+    pub(super) async fn record(client: &Client, id: &DocumentId, mark: Option<ReadMark>) {
+        if let Some(mark) = mark
+            && let Err(problem) = ReadMarks::store(client, id, mark).await
+        {
+            tracing::warn!(document = %id, %problem, "failed to record what an API client read");
+        }
+    }
+
+    async fn store(client: &Client, id: &DocumentId, mark: ReadMark) -> Result<(), Problem> {
         let (key, kept) = (id.seen_key(), KEPT.as_millis().to_string());
         for _ in 0..TRIES {
             let get = Command::new("GET").key(&key);
-            let (old, sight) = (client.call(get.clone()).await?, sight.clone());
-            let add = move || (serde_json::to_vec(&Seen::of(&old).with(sight)).unwrap_or_default(), old);
+            let (old, mark) = (client.call(get.clone()).await?, mark.clone());
+            let add = move || (serde_json::to_vec(&ReadMarks::of(&old).with(mark)).unwrap_or_default(), old);
             let (new, old) = task::spawn_blocking(add).await.map_err(Problem::damaged)?;
             if old.as_bytes() == Some(&new) {
                 return Ok(client
@@ -66,11 +75,11 @@ impl Seen {
         Err(Problem::busy("others read this text all the time"))
     }
 
-    fn of(value: &Value) -> Seen {
+    fn of(value: &Value) -> ReadMarks {
         value.as_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
     }
 
-    fn with(mut self, Sight { read, written }: Sight) -> Seen {
+    fn with(mut self, ReadMark { read, written }: ReadMark) -> ReadMarks {
         let typed = self.text.as_ref().map(|before| Change::typed(before, &read, now_ms()));
         let (text, set) = written.map_or((read, None), |(text, change)| (text, Some(change)));
         typed
@@ -84,6 +93,6 @@ impl Seen {
             bytes <= CHANGES_BYTES_MAX
         };
         self.changes.truncate(self.changes.iter().take(CHANGES_MAX).take_while(fits).count());
-        Seen { text: Some(text), ..self }
+        ReadMarks { text: Some(text), ..self }
     }
 }

@@ -1,0 +1,168 @@
+//! Responses with a whole document, and `GET /documents/{ID}?format=`, which returns the same bytes as
+//! `/content?as=`.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::rejection::{PathRejection, QueryRejection};
+use axum::extract::{Path, Query};
+use axum::http::Method;
+use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, VARY};
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use bytes::Bytes;
+use futures_util::stream;
+use rustidocs_document::people::member::Action;
+use rustidocs_files::prose::{Content, Excerpt, Text, TextFile};
+use rustidocs_files::{Format, Losses};
+use rustidocs_markdown::Embed;
+use rustidocs_sheet::Locale;
+use serde::Deserialize;
+use serde_json::json;
+use shared::names::DocumentId;
+use utoipa::IntoParams;
+
+use super::text_files::in_turn;
+use super::upload::Binary;
+use super::{DocumentPath, document_id};
+use crate::api::http::{Caller, HttpError};
+use crate::auth::{Claims, Role};
+use crate::replica::Replicas;
+use crate::replica::calls::call::{Body, Read, Task};
+use crate::replica::calls::{Call, reads};
+
+/// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
+pub(crate) const NOT_KEPT: &str = "x-not-kept";
+
+/// Query of `GET /documents/{ID}`.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct Download {
+    /// Any format of `/content` (default: `raw`), or `info` for the metadata.
+    #[param(pattern = "^(text|markdown|bundle|html|docx|csv|tsv|xlsx|json|raw|yjs|info)$")]
+    format: Option<String>,
+    /// The name of the sheet, for CSV and TSV.
+    sheet: Option<String>,
+    /// The locale of the live ranges in a text document. An unknown locale is ignored.
+    #[param(example = "de_DE")]
+    locale: Option<String>,
+}
+
+/// Downloads the current document, or returns its metadata.
+///
+/// # Errors
+///
+/// Permission is denied, or the document does not exist, has no such format, or cannot be loaded right now.
+#[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
+    params(DocumentPath, Download), responses((status = 200, description = "The document.", content(
+        (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
+        (String = "text/tab-separated-values"), (String = "text/markdown"), (String = "text/html"),
+        (Binary = "application/zip"), (Binary = "application/vnd.yjs.update"),
+        (Binary = "application/vnd.openxmlformats-officedocument.wordprocessingml.document"),
+        (Binary = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet")))))]
+pub async fn read(
+    Extension(replicas): Extension<Arc<Replicas>>,
+    Caller(claims): Caller,
+    method: Method,
+    id: Result<Path<String>, PathRejection>,
+    query: Result<Query<Download>, QueryRejection>,
+) -> Result<Response, HttpError> {
+    let (service, id, Download { format, sheet, locale }) = (replicas.service(), document_id(id)?, query?.0);
+    let name = format.as_deref().unwrap_or(Format::Raw.name());
+    let format = Format::named(name);
+    if sheet.is_some() && !format.is_some_and(Format::is_single_sheet) {
+        return Err(HttpError::bad_request("only csv and tsv accept a sheet name"));
+    }
+    service.auth.allow(&claims, &id, Role::Read).await?;
+    if name == "info" {
+        return Ok(Json(service.info(&id).await?).into_response());
+    }
+    let unknown = || format!("unknown format: use {} or info", Format::ALL.map(Format::name).join(", "));
+    let format = format.ok_or_else(|| HttpError::bad_request(unknown()))?;
+    reads::choose_format(service.options(&id).await?.kind, &[format], None)
+        .map_err(HttpError::bad_request)?;
+    if method == Method::HEAD {
+        // The length is unknown without loading the document. For an empty body, axum would report 0.
+        let body = axum::body::Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
+        return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
+    }
+    let body = reads::download(&replicas.registry, &claims, &id, format, sheet).await?;
+    respond(&replicas, &claims, &id, body, locale.as_deref(), None).await
+}
+
+/// Responds with an exported document, or one of its versions, and records that in the audit log.
+pub(super) async fn respond(
+    replicas: &Replicas,
+    claims: &Claims,
+    id: &DocumentId,
+    body: Body,
+    locale: Option<&str>,
+    version: Option<&str>,
+) -> Result<Response, HttpError> {
+    let (format, response) = match body {
+        Body::Json(json) => return Ok(Json(json).into_response()),
+        Body::Content(format, bytes, losses) => {
+            (format, file_response(format.content_type(), bytes, &losses))
+        }
+        Body::Unrendered(format, source) => {
+            let file = render(replicas, claims, id, format, source, locale).await?;
+            (format, file_response(file.content_type, file.bytes, &file.losses))
+        }
+    };
+    let detail = version.map_or(format.name().to_owned(), |version| format!("version {version}"));
+    replicas.service().auth.audit.record(claims, Action::Exported, Some(id), detail).await;
+    Ok(response)
+}
+
+fn file_response(content_type: &'static str, bytes: Vec<u8>, losses: &Losses) -> Response {
+    let policy = "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'";
+    let headers = [
+        (CONTENT_TYPE, content_type),
+        (CONTENT_SECURITY_POLICY, policy),
+        (VARY, "accept"),
+        (CACHE_CONTROL, "no-store"),
+    ];
+    let not_kept = (!losses.is_empty()).then(|| [(NOT_KEPT, json!(losses).to_string())]);
+    (headers, not_kept, bytes).into_response()
+}
+
+/// Renders Markdown as a file, with its images and the live ranges that the caller can read.
+async fn render(
+    replicas: &Replicas,
+    claims: &Claims,
+    id: &DocumentId,
+    format: Format,
+    source: String,
+    locale: Option<&str>,
+) -> Result<TextFile, HttpError> {
+    let (service, locale) = (replicas.service(), locale.filter(|name| Locale::known(name).is_some()));
+    let meta = service.info(id).await?;
+    // Texts with all their pictures, at the same time, could take all memory.
+    let _place = service.files.take(claims.holder()).await;
+    let mut text = Text::new(&meta.title, source);
+    let embeds;
+    (embeds, text) = in_turn(service, claims, move || Ok((text.embeds(), text))).await?;
+    for embed in embeds {
+        let content = match (&embed, &service.history) {
+            (Embed::Picture(name), Some(history)) => {
+                history.picture(&meta, name).await?.map(|bytes| Content::Picture(bytes.into()))
+            }
+            (Embed::Range { document, range }, _) => {
+                let call = Call::new(claims, locale, Task::Read(Read::Excerpt(range.clone())))?;
+                cells(replicas, claims, document, call).await.map(Content::Cells)
+            }
+            _ => None,
+        };
+        content.map(|content| text.add(&embed, content)).transpose().map_err(HttpError::bad_request)?;
+    }
+    in_turn(service, claims, move || text.export(format).map_err(HttpError::bad_request)).await
+}
+
+/// Reads a range. The answer does not tell a sheet that is missing from one that the sender may not read.
+async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: Call) -> Option<Excerpt> {
+    let id = id.parse().ok()?;
+    replicas.service().auth.allow(claims, &id, Role::Read).await.ok()?;
+    let Body::Json(answer) = replicas.call(&id, call).await.ok()?.body else { return None };
+    serde_json::from_value(answer).ok()
+}

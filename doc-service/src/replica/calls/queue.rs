@@ -1,0 +1,139 @@
+//! Runs the API calls for each document one at a time, in order of arrival.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, Instant};
+use shared::limits::{PROGRAM_SESSIONS_MAX, PROGRAM_WAITING_MAX};
+use shared::names::DocumentId;
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, oneshot};
+
+use super::call::{CallOptions, Read, Task, Write};
+use super::read_marks::ReadMarks;
+use super::writer::Writer;
+use super::{Answer, Call, Problem, reads};
+use crate::replica::registry::{Registry, Replica};
+
+/// How long the replica is kept after the last read, and the scratch copy after the last write.
+const IDLE_AFTER: Duration = Duration::from_secs(60);
+
+/// Interval at which time limits are checked.
+const TICK: Duration = Duration::from_secs(2);
+
+type Queued = (Call, oneshot::Sender<Result<Answer, Problem>>);
+
+/// The queue of each document, with the time of its last call.
+#[derive(Debug, Default)]
+pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<Queued>, Instant)>>);
+
+/// Serves one queue. It keeps the copies that calls use open, each with the time of its last use.
+struct Worker {
+    registry: Arc<Registry>,
+    id: DocumentId,
+    replica: Option<(Replica, Instant)>,
+    writer: Option<(Writer, Instant)>,
+}
+
+impl CallQueues {
+    pub(crate) fn push(
+        &self,
+        registry: &Arc<Registry>,
+        id: &DocumentId,
+        call: Call,
+    ) -> Result<oneshot::Receiver<Result<Answer, Problem>>, Problem> {
+        let (reply, answer) = oneshot::channel();
+        let (mut queues, mut queued) = (self.0.lock(), (call, reply));
+        if let Some((queue, used_at)) = queues.get_mut(id) {
+            *used_at = Instant::now();
+            match queue.try_send(queued) {
+                Ok(()) => return Ok(answer),
+                Err(TrySendError::Full(_)) => {
+                    return Err(Problem::busy("too many requests are waiting for this document"));
+                }
+                Err(TrySendError::Closed(returned)) => queued = returned,
+            }
+        }
+        queues.retain(|_, (queue, _)| !queue.is_closed());
+        if queues.len() >= PROGRAM_SESSIONS_MAX {
+            // Its worker finishes the queued calls, and exits.
+            let oldest = queues.iter().map(|(id, (_, used_at))| (*used_at, id)).min();
+            if let Some(oldest) = oldest.map(|(_, id)| id.clone()) {
+                queues.remove(&oldest);
+            }
+        }
+        let (queue, calls) = mpsc::channel(PROGRAM_WAITING_MAX);
+        // A new queue cannot be full.
+        let _ = queue.try_send(queued);
+        task::spawn(
+            Worker { registry: registry.clone(), id: id.clone(), replica: None, writer: None }.run(calls),
+        );
+        queues.insert(id.clone(), (queue, Instant::now()));
+        Ok(answer)
+    }
+}
+
+impl Worker {
+    async fn run(mut self, mut calls: mpsc::Receiver<Queued>) {
+        let mut ticks = self.registry.service.beat.interval(TICK);
+        loop {
+            let events = async {
+                match &mut self.writer {
+                    Some((writer, _)) => writer.connection.receive().await,
+                    None => std::future::pending().await,
+                }
+            };
+            // The room comes first, so a write sees every edit that was relayed before it.
+            tokio::select! {
+                biased;
+                events = events => {
+                    if let Some((writer, _)) = &mut self.writer && writer.receive(events).await.is_err() {
+                        self.writer = None;
+                    }
+                }
+                _ = ticks.tick() => {
+                    self.replica.take_if(|(_, used_at)| used_at.elapsed() >= IDLE_AFTER);
+                    self.writer.take_if(|(_, used_at)| used_at.elapsed() >= IDLE_AFTER);
+                    match &mut self.writer {
+                        Some((writer, _)) => writer.announce().await,
+                        None if self.replica.is_none() && calls.is_empty() => calls.close(),
+                        None => {}
+                    }
+                }
+                queued = calls.recv() => {
+                    let Some((call, reply)) = queued else { return };
+                    if !reply.is_closed() {
+                        let _ = reply.send(self.execute(call).await);
+                    }
+                }
+            }
+        }
+    }
+
+    async fn execute(&mut self, Call { options, task }: Call) -> Result<Answer, Problem> {
+        match task {
+            Task::Read(read) => self.read(options, read).await,
+            Task::Write(write) => self.write(options, write).await,
+        }
+    }
+
+    async fn read(&mut self, options: CallOptions, read: Read) -> Result<Answer, Problem> {
+        let (service, replica) = (&self.registry.service, self.registry.open(&self.id).await?);
+        self.replica = Some((replica.clone(), Instant::now()));
+        let (answer, mark) = reads::from_replica(service, &replica, &options, read).await?;
+        ReadMarks::record(&service.client, &self.id, mark).await;
+        Ok(answer)
+    }
+
+    async fn write(&mut self, options: CallOptions, write: Write) -> Result<Answer, Problem> {
+        let mut writer = match self.writer.take() {
+            Some((writer, _)) => writer,
+            None => Writer::open(self.registry.clone(), self.id.clone()).await?,
+        };
+        let answer = writer.execute(options, write).await;
+        self.writer = writer.is_usable().then(|| (writer, Instant::now()));
+        answer
+    }
+}

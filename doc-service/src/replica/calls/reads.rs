@@ -1,0 +1,259 @@
+//! Reads and exports. Every route uses the same code, whether the document comes from a replica, from the
+//! cluster or from the history.
+
+use axum::http::StatusCode;
+use rustidocs_document::guard::Broken;
+use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, TextDocument, rich, text};
+use rustidocs_editor::bounds::filled;
+use rustidocs_editor::text::check_plain;
+use rustidocs_files::prose::Excerpt;
+use rustidocs_files::{Format, Losses};
+use rustidocs_runtime::task;
+use rustidocs_sheet::{Cell, InputContext, Workbook};
+use serde_json::{Value, json};
+use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
+use shared::names::DocumentId;
+use shared::protocol::StateVector;
+
+use super::call::{Body, CallOptions, Read, Rendering, check_revision};
+use super::read_marks::ReadMark;
+use super::scratch::no_cells;
+use super::shapes::RangeValues;
+use super::workbook::{name, place};
+use super::{Answer, Problem, anchors, excerpts};
+use crate::auth::Claims;
+use crate::replica::content::Content;
+use crate::replica::registry::{Registry, Replica};
+use crate::room::save::load::EncodedDocument;
+use crate::service::Service;
+use crate::store::export::WorkbookState;
+
+/// The result of the part of a read that runs in the replica's task.
+enum Captured {
+    Done(Body, Option<ReadMark>),
+    /// The rest runs on another thread, so that it does not hold up browsers.
+    Workbook(Box<WorkbookState>, Read),
+}
+
+/// Returns the first acceptable format in which a kind of document can be exported.
+///
+/// # Errors
+///
+/// 406 if there is none.
+pub fn choose_format(kind: Kind, acceptable: &[Format], sheet: Option<&str>) -> Result<Format, Problem> {
+    let fits = |format: &Format| format.supports(kind) && (sheet.is_none() || format.is_single_sheet());
+    acceptable.iter().copied().find(fits).ok_or_else(|| {
+        let names: Vec<_> =
+            Format::ALL.into_iter().filter(|it| it.supports(kind)).map(Format::name).collect();
+        let hint = if sheet.is_some() { "; only csv and tsv accept a sheet name" } else { "" };
+        let message = format!("this document can only be exported as {}{hint}", names.join(", "));
+        Problem::new(StatusCode::NOT_ACCEPTABLE, "format", message)
+    })
+}
+
+/// Exports the current document without keeping it in memory, for a one-off download.
+///
+/// # Errors
+///
+/// The document does not exist, cannot be loaded right now, or does not have this format.
+pub async fn download(
+    registry: &Registry,
+    claims: &Claims,
+    id: &DocumentId,
+    format: Format,
+    sheet: Option<String>,
+) -> Result<Body, Problem> {
+    let (service, holder) = (&registry.service, claims.holder());
+    if let Some(replica) = registry.get(id) {
+        let (options, read) =
+            (CallOptions { holder, ..CallOptions::default() }, Read::Content(vec![format], sheet));
+        return Ok(from_replica(service, &replica, &options, read).await?.0.body);
+    }
+    let permit =
+        if format == Format::Text { &service.text_exports } else { &service.exports }.take(holder).await?;
+    let exported = service.export(id, move |document| {
+        // The thread stays busy even if the client has stopped waiting.
+        let _permit = permit;
+        Ok(export_encoded(&document, &[format], sheet.as_deref()))
+    });
+    exported.await?
+}
+
+/// Exports an encoded document, such as an earlier version, in the first acceptable format.
+///
+/// # Errors
+///
+/// The document cannot be loaded right now, or has none of these formats.
+pub async fn export(
+    service: &Service,
+    claims: &Claims,
+    document: EncodedDocument,
+    acceptable: Vec<Format>,
+    sheet: Option<String>,
+) -> Result<Body, Problem> {
+    let permits = (service.turn(claims).await?, service.memory.copy(document.weight).await?);
+    let exported = task::spawn_blocking(move || {
+        let _permits = permits;
+        export_encoded(&document, &acceptable, sheet.as_deref())
+    });
+    exported.await.map_err(Problem::damaged)?
+}
+
+/// Reads from a replica. For a plain text, it also returns what a later `PUT` is merged against.
+pub(super) async fn from_replica(
+    service: &Service,
+    replica: &Replica,
+    options: &CallOptions,
+    read: Read,
+) -> Result<(Answer, Option<ReadMark>), Problem> {
+    let is_slow = matches!(&read, Read::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
+    let permit = if is_slow { Some(service.exports.take(options.holder.clone()).await?) } else { None };
+    let (context, if_match) = (options.input_context(), options.if_match.clone());
+    let captured = replica.inspect(move |content| {
+        let revision = content.document().revision().map_err(Problem::damaged)?;
+        Ok::<_, Problem>((check_revision(revision, if_match.as_deref())?, capture(content, context, read)?))
+    });
+    match captured.await?? {
+        (revision, Captured::Done(body, mark)) => Ok((Answer { revision, body }, mark)),
+        (revision, Captured::Workbook(state, read)) => {
+            let body = task::spawn_blocking(move || {
+                let _permit = permit;
+                read_workbook(&state, read)
+            });
+            Ok((Answer { revision, body: body.await.map_err(Problem::damaged)?? }, None))
+        }
+    }
+}
+
+fn capture(content: &mut Content, context: InputContext, read: Read) -> Result<Captured, Problem> {
+    if let Read::Content(formats, sheet) = &read
+        && choose_format(content.document().kind(), formats, sheet.as_deref())? == Format::Yjs
+    {
+        let state = content.document().encode_since(&StateVector::new()).map_err(Problem::damaged)?;
+        return Ok(Captured::Done(Body::Content(Format::Yjs, state, Losses::default()), None));
+    }
+    let state = match (content, &read) {
+        (Content::Text(text), _) => return read_text(text, read),
+        // These need no values, so they do not start the evaluator.
+        (Content::Sheet(session), Read::Charts(_) | Read::Anchor(_) | Read::Places(_)) => {
+            session.document().workbook().for_reader(context).into()
+        }
+        (Content::Sheet(session), Read::Content(..)) => session.state(InputContext::default()),
+        (Content::Sheet(session), _) => session.state(context),
+    };
+    Ok(Captured::Workbook(Box::new(state), read))
+}
+
+fn export_encoded(
+    EncodedDocument { kind, update, .. }: &EncodedDocument,
+    acceptable: &[Format],
+    sheet: Option<&str>,
+) -> Result<Body, Problem> {
+    match (choose_format(*kind, acceptable, sheet)?, kind) {
+        (Format::Yjs, _) => Ok(Body::Content(Format::Yjs, update.to_vec(), Losses::default())),
+        (format, Kind::Sheet) => {
+            export_workbook(&Workbook::of_state(update).map_err(Problem::damaged)?.into(), format, sheet)
+        }
+        (format, Kind::Text) => export_text(
+            &Document::load(Kind::Text, READ_ONLY_CLIENT, update).map_err(Problem::damaged)?,
+            format,
+        ),
+    }
+}
+
+fn read_text(text: &TextDocument, read: Read) -> Result<Captured, Problem> {
+    let json = match read {
+        Read::Anchor(quote) => json!(anchors::of_words(text, &quote)?),
+        Read::Places(all) => json!(anchors::in_text(text, &all)),
+        Read::Content(formats, _) => {
+            let body = export_text(text.document(), choose_format(Kind::Text, &formats, None)?)?;
+            let mark = check_plain(text)
+                .is_ok()
+                .then(|| ReadMark { read: text.visible().to_string(), written: None });
+            return Ok(Captured::Done(body, mark));
+        }
+        Read::Values(..) | Read::Excerpt(_) | Read::Charts(_) | Read::Chart(..) => return Err(no_cells()),
+    };
+    Ok(Captured::Done(Body::Json(json), None))
+}
+
+fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
+    let may_be_rich = document.others() > 0 && !matches!(format, Format::Text | Format::Raw);
+    let rich = if may_be_rich { rich::read(document).map_err(Problem::damaged)? } else { None };
+    let exported = match (format, rich) {
+        (Format::Html, Some(rich)) => rich.to_html(),
+        (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
+        (Format::Json | Format::Raw, _) => root_types(document).map_err(Problem::damaged)?.to_string(),
+        (_, rich) => {
+            let source = rich
+                .map_or_else(|| text::plain(document), |rich| Ok(rich.to_markdown()))
+                .map_err(Problem::damaged)?;
+            if matches!(format, Format::Html | Format::Docx | Format::Bundle) {
+                return Ok(Body::Unrendered(format, source));
+            }
+            source
+        }
+    };
+    Ok(Body::Content(format, exported.into_bytes(), Losses::default()))
+}
+
+fn root_types(document: &Document) -> Result<Value, Broken> {
+    Ok(match text::contents(document)? {
+        Some(contents) => json!({ "kind": "text", "text": contents.text(), "types": contents.types() }),
+        None => json!({ "kind": "text", "text": text::plain(document)? }),
+    })
+}
+
+fn read_workbook(state: &WorkbookState, read: Read) -> Result<Body, Problem> {
+    let workbook = &state.workbook;
+    Ok(Body::Json(match read {
+        Read::Values(address, rendering) => range_values(state, &address, rendering)?,
+        Read::Excerpt(address) => {
+            let ((sheet, range), values) = (place(workbook, &address)?, state.values()?);
+            let range = filled(range, values.used(sheet));
+            let (rows, is_cut) = excerpts::rows(sheet, &values, range);
+            json!(Excerpt { range: name(sheet, range), rows, is_cut })
+        }
+        Read::Charts(id) => json!(excerpts::charts(workbook, &id)),
+        Read::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
+        Read::Anchor(address) => json!(anchors::of_cell(workbook, &address)?),
+        Read::Places(all) => json!(anchors::in_workbook(workbook, &all)),
+        Read::Content(formats, sheet) => {
+            let sheet = sheet.as_deref();
+            return export_workbook(state, choose_format(Kind::Sheet, &formats, sheet)?, sheet);
+        }
+    }))
+}
+
+fn export_workbook(state: &WorkbookState, format: Format, sheet: Option<&str>) -> Result<Body, Problem> {
+    let file = rustidocs_files::export(&state.workbook, &*state.values()?, format, sheet)
+        .map_err(Problem::invalid)?;
+    Ok(Body::Content(format, file.bytes, file.losses))
+}
+
+fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> Result<Value, Problem> {
+    let (workbook, values) = (&state.workbook, state.values()?);
+    let (sheet, range) = place(workbook, address)?;
+    let range = filled(range, values.used(sheet));
+    if range.cells() > SHEET_CELLS_MAX {
+        return Err(Problem::too_large(format!("a read has at most {SHEET_CELLS_MAX} cells")));
+    }
+    let mut bytes = 0;
+    let mut cell = |row, col| {
+        let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
+        let value = match (rendering, sheet.cell(key)) {
+            (Rendering::Shown, _) => values.shown(sheet, key).into(),
+            (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
+                workbook.typed(sheet, key).into()
+            }
+            (Rendering::Formulas, None) => Value::Null,
+            _ => values.json(sheet, key),
+        };
+        bytes += value.as_str().map_or(0, str::len);
+        let too_long = || Problem::too_large("these cells have too much text: read fewer at a time");
+        (bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
+    };
+    let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();
+    let rows: Vec<Value> = (range.first_row..=range.last_row).map(row).collect::<Result<_, Problem>>()?;
+    Ok(json!(RangeValues { range: name(sheet, range), values: rows }))
+}

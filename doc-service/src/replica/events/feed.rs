@@ -1,0 +1,191 @@
+//! Turns the snapshots of one replica into events, one at a time and on another thread, and sends them to
+//! its followers.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use rustidocs_document::people::Author;
+use rustidocs_document::text::Delta;
+use rustidocs_runtime::task::{self, JoinHandle};
+use rustidocs_runtime::time::{Duration, Instant};
+use shared::limits::{FEED_FOLLOWERS_MAX, FEED_PENDING_MAX};
+
+use super::event;
+use super::recent::Recent;
+use super::snapshot::Snapshot;
+use crate::runtime::outbox::{CloseReason, Outbox};
+use crate::store::export::ExportError;
+
+/// How long events are kept for a follower that has lost its connection.
+const RESUME_WITHIN: Duration = Duration::from_secs(70);
+
+/// Lag after which all pending changes become one event. Otherwise a workbook with slow formulas would fall
+/// further and further behind.
+const LAG_MAX: Duration = Duration::from_secs(2);
+
+/// The followers of one document.
+pub(crate) struct Feed {
+    /// The content as of the last event, or of the one being encoded.
+    current: Arc<Snapshot>,
+    pending: VecDeque<PendingChange>,
+    encoding: Option<JoinHandle<Result<Encoded, ExportError>>>,
+    recent: Recent,
+    /// The `content` event for `current`, cached briefly because followers often connect together.
+    content: Option<Bytes>,
+    /// Followers that are waiting for that event.
+    joining: Vec<Outbox>,
+    followers: Vec<Outbox>,
+    used_at: Instant,
+}
+
+struct PendingChange {
+    after: Snapshot,
+    author: Option<Author>,
+    delta: Option<Vec<Delta>>,
+    since: Instant,
+}
+
+enum Encoded {
+    Content(Bytes),
+    Change(Option<Bytes>),
+}
+
+impl Feed {
+    pub(crate) fn new(current: Snapshot) -> Feed {
+        Feed {
+            current: current.into(),
+            pending: VecDeque::new(),
+            encoding: None,
+            recent: Recent::new(),
+            content: None,
+            joining: Vec::new(),
+            followers: Vec::new(),
+            used_at: Instant::now(),
+        }
+    }
+
+    /// Adds a follower. It resumes after the event with the id `after`, or else starts with the content.
+    pub(crate) fn follow(&mut self, follower: Outbox, after: Option<&str>) -> Result<(), CloseReason> {
+        self.used_at = Instant::now();
+        self.followers.retain(|follower| !follower.is_closed());
+        if self.followers.len() + self.joining.len() >= FEED_FOLLOWERS_MAX {
+            return Err(CloseReason::Full("followers of this document"));
+        }
+        match after.and_then(|id| self.recent.after(id)).or_else(|| Some(vec![self.content.clone()?])) {
+            Some(events) => {
+                follower.push(&events);
+                self.followers.push(follower);
+            }
+            None => self.joining.push(follower),
+        }
+        Ok(())
+    }
+
+    /// Queues the content after an edit. `delta` is the edit itself, for a text document.
+    pub(crate) fn push(&mut self, after: Snapshot, author: Option<Author>, delta: Vec<Delta>) {
+        // Each pending snapshot of a workbook costs one calculation.
+        let continues = matches!(after, Snapshot::Workbook(_))
+            && self.pending.back().is_some_and(|last| last.author == author);
+        self.pending.push_back(PendingChange { after, author, delta: Some(delta), since: Instant::now() });
+        if continues || self.pending.len() > FEED_PENDING_MAX {
+            self.merge_last_two();
+        }
+    }
+
+    /// Sends the next event, or waits forever if there is none. It is cancel safe.
+    pub(crate) async fn advance(&mut self) -> Result<(), CloseReason> {
+        self.encoding = self.encoding.take().or_else(|| self.encode_next());
+        let Some(encoding) = &mut self.encoding else { return std::future::pending().await };
+        let encoded = encoding.await.unwrap_or(Err(ExportError::Damaged));
+        self.encoding = None;
+        match encoded.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
+            Encoded::Content(event) => {
+                self.joining.retain(|follower| follower.push(std::slice::from_ref(&event)));
+                self.followers.append(&mut self.joining);
+                self.content = Some(event);
+            }
+            Encoded::Change(Some(event)) => {
+                self.followers.retain(|follower| follower.push(std::slice::from_ref(&event)));
+                self.recent.push(event);
+                self.content = None;
+            }
+            Encoded::Change(None) => {}
+        }
+        Ok(())
+    }
+
+    /// Frees what is no longer needed. Returns whether the feed itself can be dropped.
+    pub(crate) fn expire(&mut self) -> bool {
+        self.content = None;
+        self.followers.retain(|follower| !follower.is_closed());
+        if !self.followers.is_empty() || !self.joining.is_empty() {
+            self.used_at = Instant::now();
+        }
+        self.used_at.elapsed() >= RESUME_WITHIN
+    }
+
+    pub(crate) fn close(self, reason: &CloseReason) {
+        self.followers.iter().chain(&self.joining).for_each(|follower| follower.close(reason.clone()));
+    }
+
+    fn encode_next(&mut self) -> Option<JoinHandle<Result<Encoded, ExportError>>> {
+        if !self.joining.is_empty() {
+            let (id, current) = (self.recent.last_id(), self.current.clone());
+            return Some(task::spawn_blocking(move || {
+                Ok(Encoded::Content(event::encode(id, None, current.content()?)))
+            }));
+        }
+        if self.pending.front()?.since.elapsed() >= LAG_MAX {
+            (1..self.pending.len()).for_each(|_| self.merge_last_two());
+        }
+        let PendingChange { after, author, delta, .. } = self.pending.pop_front()?;
+        let (id, after) = (self.recent.next_id(), Arc::new(after));
+        let before = std::mem::replace(&mut self.current, after.clone());
+        Some(task::spawn_blocking(move || {
+            Ok(Encoded::Change(after.since(&before, delta)?.map(|news| event::encode(id, author, news))))
+        }))
+    }
+
+    fn merge_last_two(&mut self) {
+        if let Some((later, earlier)) = self.pending.pop_back().zip(self.pending.back_mut()) {
+            earlier.author.take_if(|author| Some(&*author) != later.author.as_ref());
+            (earlier.after, earlier.delta) = (later.after, None);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_document::text::VisibleText;
+    use serde_json::{Value, json};
+
+    use super::super::Follower;
+    use super::*;
+
+    fn text(text: &str) -> Snapshot {
+        Snapshot::Text { text: VisibleText::new(text), is_rich: true }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn changes_keep_their_authors_until_the_feed_lags() {
+        let (mut feed, follower) = (Feed::new(text("")), Follower(Outbox::new()));
+        feed.follow(follower.0.clone(), None).unwrap();
+        for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {
+            feed.push(
+                text(content),
+                Some(Author { name: Some(name.into()), ..Author::default() }),
+                Vec::new(),
+            );
+        }
+        let mut next = async || {
+            feed.advance().await.unwrap();
+            let event: Value = serde_json::from_slice(&follower.next().await.unwrap()[0]).unwrap();
+            json!([event["author"]["name"], event["delta"]])
+        };
+        assert_eq!(next().await, json!([null, null]), "the content comes first");
+        assert_eq!(next().await, json!(["Ana", [{ "insert": "a" }]]));
+        tokio::time::advance(LAG_MAX).await;
+        assert_eq!(next().await, json!([null, [{ "retain": 1 }, { "insert": "bc" }]]));
+    }
+}

@@ -1,0 +1,132 @@
+//! Browsers, API clients, followers and saves share one replica (`docs/decisions/one-replica.md`).
+
+use rustidocs_files::Format;
+use rustidocs_runtime::testing::{Cluster, Service};
+use serde_json::{Value, json};
+
+use super::events::{Events, create};
+use super::{put, read, values, write};
+use crate::support::browser::Browser;
+use crate::support::http::request;
+use crate::support::resp::wait_snapshot;
+use crate::support::stage::{Stage, service_on};
+use crate::support::yjs::Yjs;
+
+/// Starts a service with the spreadsheet `shop`.
+fn stage(options: &[&str]) -> Stage {
+    let stage = Stage::on(Cluster::ours(3, 0), options);
+    create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
+    stage
+}
+
+fn metric(service: &Service, name: &str) -> f64 {
+    let all = request(service, "GET", "/metrics", None).body;
+    let value = all.lines().find_map(|line| line.strip_prefix(&format!("rustidocs_{name} ")));
+    value.unwrap_or_else(|| panic!("no {name} in {all}")).parse().unwrap()
+}
+
+#[tokio::test]
+async fn a_browser_a_reader_and_a_follower_share_one_copy_and_one_evaluator() {
+    let stage = Stage::ours();
+    let rows: String = (0..500).map(|row| format!("{row},item {row}\n")).collect();
+    let address = format!("http://{}/files?id=shop", stage.address());
+    super::curl(&[&address, "--data-binary", &rows]);
+    let service = &stage.service;
+    let _desktop_app = Yjs::join(&stage.address(), "shop");
+    let room = metric(service, "room_bytes");
+    let copies = || (metric(service, "room_bytes") / room).round();
+
+    let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
+    ana.types("D1", "=SUM(A:A)").await;
+    ana.sees("D1", "124750").await;
+    assert_eq!(values(service, "D1"), json!([[124_750]]));
+    let mut events = Events::open(service, "shop/events", &Value::Null);
+    assert_eq!(events.next().0["cells"].as_object().unwrap().values().next().unwrap()["D1"], 124_750);
+    assert_eq!((copies(), metric(service, "full_calculations_total")), (2.0, 1.0));
+
+    write(service, "shop/values/A1", &[], json!({ "values": [[250]] }));
+    assert_eq!(values(service, "D1"), json!([[125_000]]));
+    assert_eq!((copies(), metric(service, "full_calculations_total")), (3.0, 1.0));
+}
+
+#[test]
+fn saves_do_not_recalculate_the_workbook() {
+    let stage = stage(&["--save-every", "50ms"]);
+    write(&stage.service, "shop/values/A1", &[], json!({ "values": [[3, "=A1*2"]] }));
+    wait_snapshot(&stage.cluster, "shop", "3,6\n");
+    for (cell, value, snapshot) in
+        [("C1", "tea", "3,6,tea\n"), ("C1", "cake", "3,6,cake\n"), ("A1", "4", "4,8,cake\n")]
+    {
+        write(&stage.service, &format!("shop/values/{cell}"), &[], json!({ "values": [[value]] }));
+        wait_snapshot(&stage.cluster, "shop", snapshot);
+    }
+    assert_eq!(metric(&stage.service, "full_calculations_total"), 1.0);
+}
+
+#[tokio::test]
+async fn failed_writes_change_nothing_and_browsers_can_still_undo() {
+    let stage = stage(&["--memory", "16M"]);
+    let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
+    ana.types("A1", "mine").await;
+    ana.saved().await;
+    let invalid =
+        json!([{ "do": "type", "at": "B1", "text": "x" }, { "do": "type", "at": "B2", "text": "=1)" }]);
+    assert_eq!(write(&stage.service, "shop/edits", &[], invalid).status, 422);
+    // The editor accepts this one, but the room has no memory for it.
+    let too_large = write(&stage.service, "shop/values/B1", &[], json!({ "values": vec![[1; 20]; 1_000] }));
+    assert!(too_large.body.contains("the document in memory is too big"), "{too_large:?}");
+    assert_eq!(values(&stage.service, "Sheet1"), json!([["mine"]]));
+    ana.does(json!({ "do": "undo" })).await;
+    ana.sees("A1", "").await;
+}
+
+#[tokio::test]
+async fn reads_ignore_the_locale_of_browsers() {
+    let stage = stage(&[]);
+    let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
+    ana.say(json!({ "do": "person", "name": "Ana", "locale": "de-DE" })).await;
+    ana.types("A1", "=3/2").await;
+    ana.sees("A1", "1,5").await;
+    assert_eq!(values(&stage.service, "A1?as=shown"), json!([["1.5"]]));
+}
+
+#[test]
+fn both_export_routes_return_the_same_bytes() {
+    let stage = stage(&[]);
+    let service = &stage.service;
+    write(
+        service,
+        "shop/edits",
+        &[],
+        json!([{ "do": "type", "at": "A1", "text": "=6*7" }, { "do": "add_sheet" }]),
+    );
+    ["plan", "rich"].into_iter().for_each(|id| create(service, json!({ "kind": "text", "id": id })));
+    put(service, "plan/content", "text/markdown", "# Plan\n\n![total](/documents/shop/values/A1)\n");
+    let paragraph = json!({ "type": "paragraph", "content": [{ "type": "text", "text": "Tea" }] });
+    write(service, "rich/edits", &[], json!([{ "do": "append_rich", "content": paragraph }]));
+    let fetch = |service: &Service, path: String| {
+        let address = format!("http://{}/documents/{path}", service.address());
+        let trailer = "%{content_type} %header{x-not-kept}";
+        let output = std::process::Command::new("curl")
+            .args(["-sf", "--noproxy", "*", "-w", trailer, &address])
+            .output()
+            .unwrap();
+        output.status.success().then_some(output.stdout)
+    };
+    // The second service has no replicas, so it reads from the cluster.
+    let other = service_on(&stage.cluster, &[]);
+    for (id, kind) in [("shop", "sheet"), ("plan", "text"), ("rich", "text")] {
+        for format in Format::ALL {
+            let name = format.name();
+            let content = fetch(service, format!("{id}/content?as={name}"));
+            assert_eq!(content.is_some(), format.supports(kind.parse().unwrap()), "{id} as {name}");
+            for service in [service, &other] {
+                assert_eq!(fetch(service, format!("{id}?format={name}")), content, "{id} as {name}");
+            }
+        }
+    }
+    let csv = read(service, "shop?format=csv");
+    assert!(csv.body == "42\n" && csv.head.contains(r#"x-not-kept: {"sheets":1}"#), "{csv:?}");
+    let html = read(service, "plan/content?as=html").body;
+    assert!(html.contains("Plan</h1>") && html.contains(">42<"), "{html}");
+}

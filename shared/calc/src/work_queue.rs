@@ -1,0 +1,95 @@
+//! Changes that are waiting to be calculated.
+//!
+//! Changes are merged: a new workbook replaces all earlier changes, and only the last edit of a cell counts.
+//! They are kept apart only at a checkpoint that a caller still holds.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, OnceLock, Weak};
+
+use rustidocs_sheet::{SheetId, Workbook};
+
+use super::input::Input;
+use super::value::Values;
+
+/// Edits by sheet, row and column.
+pub(crate) type Edits = BTreeMap<(SheetId, usize, usize), Input>;
+
+/// Receives the values of a checkpoint.
+pub(crate) type Slot = OnceLock<Arc<Values>>;
+
+/// The input of one calculation.
+#[derive(Default)]
+pub(crate) struct Work {
+    /// A workbook that replaces everything before it. It shares its cells with the caller's copy.
+    pub(crate) load: Option<Workbook>,
+    pub(crate) edits: Edits,
+    /// Number of workbooks and edits submitted so far, including these.
+    pub(crate) generation: u64,
+    pub(crate) checkpoint: Weak<Slot>,
+}
+
+/// Pending work, oldest first. It has at most one entry per live checkpoint, plus one.
+#[derive(Default)]
+pub(crate) struct WorkQueue(VecDeque<Work>);
+
+impl Work {
+    pub(crate) fn has_changes(&self) -> bool {
+        self.load.is_some() || !self.edits.is_empty()
+    }
+
+    fn append(&mut self, later: Work) {
+        if later.load.is_some() {
+            *self = later;
+        } else {
+            self.edits.extend(later.edits);
+            (self.generation, self.checkpoint) = (later.generation, later.checkpoint);
+        }
+    }
+}
+
+impl WorkQueue {
+    pub(crate) fn push(&mut self, work: Work) {
+        self.0.push_back(work);
+        self.merge();
+    }
+
+    pub(crate) fn pop(&mut self) -> Option<Work> {
+        self.merge();
+        self.0.pop_front()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn has_changes(&self) -> bool {
+        self.0.iter().any(Work::has_changes)
+    }
+
+    fn merge(&mut self) {
+        for work in std::mem::take(&mut self.0) {
+            match self.0.back_mut() {
+                Some(earlier) if earlier.checkpoint.strong_count() == 0 => earlier.append(work),
+                _ => self.0.push_back(work),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn edits_merge_except_across_live_checkpoints() {
+        let (mut queue, mut slots) = (WorkQueue::default(), Vec::new());
+        for row in 1..=5 {
+            let (edits, slot) = ([(("s0".into(), row, 0), Input::Nothing)].into(), Arc::default());
+            queue.push(Work { load: None, edits, generation: row as u64, checkpoint: Arc::downgrade(&slot) });
+            slots.push(slot);
+        }
+        let _second = slots.into_iter().nth(1);
+        let batches = std::iter::from_fn(|| queue.pop()).map(|work| (work.edits.len(), work.generation));
+        assert_eq!(batches.collect::<Vec<_>>(), [(2, 2), (3, 5)]);
+    }
+}
