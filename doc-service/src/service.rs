@@ -13,6 +13,7 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::Semaphore;
 
 use crate::auth::members::Team;
+use crate::auth::quota::Quotas;
 use crate::auth::sign_in::OidcSettings;
 use crate::auth::{Auth, Claims, Keys, Place, Places};
 use crate::config::Settings;
@@ -25,6 +26,7 @@ use crate::runtime::fetch::Failure;
 use crate::runtime::health::Health;
 use crate::runtime::log::StrangerLog;
 use crate::runtime::metrics::Metrics;
+use crate::runtime::notifications::Notifications;
 use crate::runtime::ticker::Beat;
 use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
 use crate::store::comments::Comments;
@@ -48,6 +50,10 @@ pub struct Service {
     pub auth: Arc<Auth>,
     /// The identity provider, and places for those who wait for it.
     pub oidc: Option<(OidcSettings, Semaphore)>,
+    /// Changes that apps watch.
+    pub notifications: Notifications,
+    /// Per-user limits on the sockets that watch them. These do not count as connections to documents.
+    pub watcher_quotas: Arc<Quotas>,
     /// Lists and searches.
     pub finder: Finder,
     /// The documents that are open here.
@@ -104,6 +110,8 @@ impl Service {
         Service {
             health: Health::new(client.clone()),
             oidc: settings.rights.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
+            notifications: Notifications::default(),
+            watcher_quotas: Arc::default(),
             finder: Finder::new(client.clone()),
             beat,
             catalog,

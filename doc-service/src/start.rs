@@ -145,6 +145,7 @@ pub async fn run_until(
         () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
+        never = service.notifications.run(&service.client) => match never {},
         never = keep_history(&service) => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 
+use super::changes::Topic;
 use super::worker::Command;
 use super::{DirectoryError, SendError, send};
 use crate::i18n::tr;
@@ -36,6 +37,13 @@ pub enum Body {
 }
 
 impl Api {
+    /// Returns a channel that is signalled whenever the topic may have changed.
+    pub async fn watch(&self, topic: Topic) -> mpsc::Receiver<()> {
+        let (changed, changes) = mpsc::channel(1);
+        let _ = self.0.send(Command::Watch(topic, changed)).await;
+        changes
+    }
+
     /// Returns the JSON at a path.
     ///
     /// # Errors

@@ -94,6 +94,11 @@ impl CommentStore {
         CommentStore { api, folder, unsent: unsent.into() }
     }
 
+    /// Returns whether any command is waiting to be sent.
+    pub fn has_pending(&self) -> bool {
+        self.unsent.borrow().iter().any(|it| it.refusal.is_none())
+    }
+
     /// Returns the commands that wait for a document.
     pub fn unsent(&self, document: &DocumentId) -> Vec<Unsent> {
         self.unsent.borrow().iter().filter(|it| it.document == document.as_str()).cloned().collect()

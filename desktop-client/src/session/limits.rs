@@ -86,7 +86,7 @@ pub const FILE_DEADLINE: Duration = Duration::from_secs(150);
 /// Longest wait for a search, which may read every title.
 pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 
-/// Time between two reads of the list of documents while a window is open.
+/// Polling interval while change notifications are unavailable.
 pub const DIRECTORY_WAIT: Duration = Duration::from_secs(4);
 
 /// Most documents in the list.

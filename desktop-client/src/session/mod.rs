@@ -11,6 +11,7 @@
 //! - [`connection`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
 //!   address. [`url`]: links that people send each other. [`connect`]: the socket.
 //! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
+//! - [`changes`]: notifications that the list, comments or live ranges have changed.
 //! - [`logins`]: the links with which the person has signed in. [`memory`]: the list and the last
 //!   document, for the next start.
 //! - [`comments`]: threads, and the commands for them that wait on disk.
@@ -32,6 +33,7 @@ use tokio::sync::mpsc::error::TrySendError;
 
 pub mod api;
 pub mod backoff;
+pub mod changes;
 pub mod colors;
 pub mod comments;
 pub mod connect;

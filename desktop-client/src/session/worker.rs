@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, timeout};
@@ -9,6 +10,7 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
 use super::api::Call;
+use super::changes::{Topic, watch};
 use super::directory::{Directory, DirectoryError, DirectoryRequest, Wanted};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpeningId};
@@ -32,6 +34,8 @@ pub(super) enum Command {
     Search(Wanted),
     /// A request of a dialog.
     Call(Call),
+    /// Subscribes to changes.
+    Watch(Topic, mpsc::Sender<()>),
     /// Ends the session, because the window was closed.
     Shutdown,
 }
@@ -51,11 +55,20 @@ pub(super) struct Worker {
     /// The tasks that read the list and that search. There is one of each at most.
     listing: Option<JoinHandle<()>>,
     searching: Option<JoinHandle<()>>,
+    /// False if the list has changed since it was requested, or if that request failed.
+    is_list_current: Arc<AtomicBool>,
 }
 
 impl Worker {
     pub(super) fn new(context: RoomContext) -> Worker {
-        Worker { context, rooms: BTreeMap::new(), search: Wanted::default(), listing: None, searching: None }
+        Worker {
+            context,
+            rooms: BTreeMap::new(),
+            search: Wanted::default(),
+            listing: None,
+            searching: None,
+            is_list_current: Arc::default(),
+        }
     }
 
     /// Runs until the window is closed. Then it waits until everything is saved, but at most
@@ -68,6 +81,8 @@ impl Worker {
         let mailbox = self.context.mailbox.clone();
         let waker = task::spawn(async move { mailbox.wake(window).await });
         self.deliver_leftovers();
+        let (changed, mut list_changes) = mpsc::channel(1);
+        self.watch(Topic::List, changed);
         let mut list = interval(DIRECTORY_WAIT);
         list.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -79,8 +94,13 @@ impl Worker {
                     Some(Command::Directory(request)) => self.request(request),
                     Some(Command::Search(wanted)) => self.search(wanted),
                     Some(Command::Call(call)) => self.call(call),
+                    Some(Command::Watch(topic, changed)) => self.watch(topic, changed),
                     Some(Command::Shutdown) | None => break,
                 },
+                Some(()) = list_changes.recv() => {
+                    self.is_list_current.store(false, Ordering::Relaxed);
+                    self.list();
+                }
                 _ = list.tick() => self.list(),
             }
         }
@@ -122,14 +142,23 @@ impl Worker {
         }
     }
 
-    /// Reads the list, unless the last answer is still on its way.
+    fn watch(&self, topic: Topic, changed: mpsc::Sender<()>) {
+        task::spawn(watch(self.context.server.clone(), topic, changed));
+    }
+
+    /// Reads the list if it is out of date, unless a request is still in progress.
     fn list(&mut self) {
-        if self.listing.as_ref().is_none_or(JoinHandle::is_finished) {
+        if self.listing.as_ref().is_none_or(JoinHandle::is_finished)
+            && !self.is_list_current.swap(true, Ordering::Relaxed)
+        {
             let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
             // A view is kept new too. A search is not, because it costs more.
             let view =
                 Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
-            self.listing = Some(task::spawn(async move { list(&directory, &mailbox, view).await }));
+            let is_current = self.is_list_current.clone();
+            self.listing = Some(task::spawn(async move {
+                is_current.fetch_and(list(&directory, &mailbox, view).await, Ordering::Relaxed);
+            }));
         }
     }
 
@@ -187,10 +216,13 @@ impl Worker {
     }
 }
 
-async fn list(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) {
+/// Returns whether the list could be read.
+async fn list(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) -> bool {
     let listed = directory.list(&Wanted::default()).await;
+    let is_read = listed.is_ok();
     mailbox.post(|batch| batch.directory = Some(listed));
     search(directory, mailbox, wanted).await;
+    is_read
 }
 
 async fn search(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) {

@@ -19,14 +19,16 @@ use super::input::Input;
 use super::view::{COLUMN_WIDTH_MAX, DocumentView};
 use crate::convert::locale_name;
 use crate::i18n::tr;
+use crate::session::changes::Topic;
 use crate::session::url::path_segment;
 use crate::session::{Body, DirectoryError};
 use crate::ui::pixels::Pixels;
+use crate::ui::watch::Watch;
 
 /// Interval at which due figures are looked for, and the table of contents follows the text.
 const TICK: Duration = Duration::from_millis(500);
-/// Time after which a range or a chart is asked for again.
-const REFRESH: Duration = Duration::from_secs(2);
+/// Time before a request is retried if the service was unreachable.
+const RECONNECT: Duration = Duration::from_secs(2);
 /// The same after a refusal.
 const RETRY: Duration = Duration::from_secs(15);
 /// Most requests at the same time. They share their queue with the person's edits.
@@ -43,6 +45,15 @@ pub(super) enum Subject {
     Contents,
 }
 
+impl Subject {
+    fn workbook(&self) -> Option<&String> {
+        match self {
+            Subject::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => Some(document),
+            _ => None,
+        }
+    }
+}
+
 /// The figures of one view.
 pub(super) struct Figures {
     view: DocumentView,
@@ -51,6 +62,9 @@ pub(super) struct Figures {
     /// True if the text has changed since the table of contents was made.
     is_edited: Cell<bool>,
     loading: Cell<usize>,
+    /// The workbooks that have a figure near the screen, by id.
+    watched: RefCell<HashMap<String, Watch>>,
+    is_dark: Cell<bool>,
     changed: Box<dyn Fn()>,
 }
 
@@ -61,7 +75,9 @@ struct Known {
     /// True if it may be out of date, because the service does not answer.
     is_stale: bool,
     is_near: bool,
-    /// The time of the next request. `None` during one, and for a picture that has come.
+    /// True if it has been requested since its workbook last changed.
+    is_current: bool,
+    /// The earliest time of the next request. `None` during one, and for a picture that has come.
     due: Option<Instant>,
     /// Its layout, and the width that this is for.
     drawing: Option<(i32, Rc<Drawing>)>,
@@ -70,9 +86,9 @@ struct Known {
 impl Figures {
     /// `changed` is called when a figure must be drawn anew.
     pub(super) fn new(view: &DocumentView, input: &Rc<Input>, changed: impl Fn() + 'static) -> Rc<Figures> {
-        let (known, is_edited, loading) = Default::default();
+        let (known, is_edited, loading, watched, is_dark) = Default::default();
         let (view, input, changed) = (view.clone(), Rc::clone(input), Box::new(changed));
-        let figures = Rc::new(Figures { view, input, known, is_edited, loading, changed });
+        let figures = Rc::new(Figures { view, input, known, is_edited, loading, watched, is_dark, changed });
         let weak = Rc::downgrade(&figures);
         figures.view.buffer().connect_changed(move |_| _ = weak.upgrade().map(|it| it.is_edited.set(true)));
         let weak = Rc::downgrade(&figures);
@@ -102,6 +118,7 @@ impl Figures {
             answer: Bytes::new(),
             is_stale: false,
             is_near: true,
+            is_current: false,
             due: Some(Instant::now()),
             drawing: None,
         });
@@ -114,23 +131,47 @@ impl Figures {
 
     /// Loads the near figures whose time has come.
     pub(super) fn load_due(self: &Rc<Self>) {
+        self.watch_near();
         let now = Instant::now();
         for (subject, known) in self.known.borrow_mut().iter_mut().filter(|(_, it)| it.is_near) {
-            let is_current = *subject == Subject::Contents
-                && !self.is_edited.get()
-                && matches!(known.figure, Figure::Contents(_));
+            let is_current = match subject {
+                Subject::Contents => !self.is_edited.get() && matches!(known.figure, Figure::Contents(_)),
+                Subject::Embed(_) => known.is_current,
+            };
             if is_current
                 || self.loading.get() == LOADING_MAX
                 || known.due.take_if(|due| *due <= now).is_none()
             {
                 continue;
             }
+            known.is_current = true;
             self.loading.set(self.loading.get() + 1);
             let (figures, subject, before) = (Rc::clone(self), subject.clone(), known.answer.clone());
             relm4::spawn_local(async move {
                 let loaded = figures.load(&subject, before).await;
                 figures.loading.set(figures.loading.get() - 1);
                 figures.take(&subject, loaded);
+            });
+        }
+    }
+
+    /// Watches the workbooks of the near figures. Each new watch starts with a notification.
+    fn watch_near(self: &Rc<Self>) {
+        let (known, mut watched) = (self.known.borrow(), self.watched.borrow_mut());
+        let near = known.iter().filter(|(_, it)| it.is_near && !it.answer.is_empty());
+        let workbooks: Vec<&String> = near.filter_map(|(subject, _)| subject.workbook()).collect();
+        let is_dark = adw::StyleManager::default().is_dark();
+        let is_same_theme = self.is_dark.replace(is_dark) == is_dark;
+        watched.retain(|id, _| is_same_theme && workbooks.contains(&id));
+        for id in workbooks {
+            watched.entry(id.clone()).or_insert_with(|| {
+                let (figures, id) = (Rc::downgrade(self), id.clone());
+                Watch::new(self.input.handle.api(), Topic::Content(id.clone()), move || {
+                    let Some(figures) = figures.upgrade() else { return };
+                    for (subject, known) in figures.known.borrow_mut().iter_mut() {
+                        known.is_current &= subject.workbook() != Some(&id);
+                    }
+                })
             });
         }
     }
@@ -175,12 +216,12 @@ impl Figures {
         let mut all = self.known.borrow_mut();
         let Some(known) = all.get_mut(subject) else { return };
         let is_picture = matches!(subject, Subject::Embed(Embed::Picture(_)));
-        let wait = match (&loaded, subject) {
-            (Ok(_), Subject::Contents) => Some(Duration::ZERO),
-            (Ok(_), _) if is_picture => None,
-            (Ok(_) | Err(DirectoryError::Unreachable), _) => Some(REFRESH),
-            (Err(_), _) => Some(RETRY),
+        let wait = match &loaded {
+            Ok(_) => (!is_picture).then_some(Duration::ZERO),
+            Err(DirectoryError::Unreachable) => Some(RECONNECT),
+            Err(_) => Some(RETRY),
         };
+        known.is_current &= loaded.is_ok();
         known.due = wait.map(|wait| Instant::now() + wait);
         let is_stale =
             loaded.as_ref().is_err_and(|it| *it == DirectoryError::Unreachable) && !known.answer.is_empty();

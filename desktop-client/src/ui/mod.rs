@@ -43,6 +43,7 @@ pub mod style;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod trash;
+pub mod watch;
 
 /// Time for which a name stays beside the caret or the cells of a person who moved.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);

@@ -90,7 +90,7 @@ impl Authorization {
             return std::future::pending().await;
         }
         // From now on no change is missed. Changes since `begin` are found by the first check.
-        let mut changes = self.auth.changes.subscribe();
+        let mut changes = self.auth.subscribe();
         loop {
             let role = self.auth.role(&self.claims, &self.document);
             let wait = match timeout(ANSWER_MAX.min(self.time_left()), role).await {
@@ -101,18 +101,9 @@ impl Authorization {
                 Ok(Err(Denied::Away(_))) | Err(_) => AGAIN,
                 Ok(Err(denied)) => return denied,
             };
-            let _ = timeout(wait.min(self.time_left()), self.news(&mut changes)).await;
-        }
-    }
-
-    /// Waits for a change of the document's links.
-    async fn news(&self, changes: &mut Receiver<Option<DocumentId>>) {
-        loop {
-            match changes.recv().await {
-                Ok(Some(other))
-                    if other != self.document && other != super::scope::outermost(&self.document) => {}
-                _ => return,
-            }
+            let _ =
+                timeout(wait.min(self.time_left()), permissions_changed(&mut changes, Some(&self.document)))
+                    .await;
         }
     }
 
@@ -120,5 +111,14 @@ impl Authorization {
     pub fn time_left(&self) -> Duration {
         let end_ms = self.claims.expires.map_or(u64::MAX, |expires| expires.saturating_mul(1_000));
         Duration::from_millis(end_ms.saturating_sub(now_ms()))
+    }
+}
+
+/// Waits until permissions may have changed in this document, or in all documents.
+pub async fn permissions_changed(changes: &mut Receiver<Option<DocumentId>>, document: Option<&DocumentId>) {
+    while let Ok(Some(changed)) = changes.recv().await {
+        if document.is_some_and(|own| changed == *own || changed == super::scope::outermost(own)) {
+            return;
+        }
     }
 }

@@ -44,7 +44,7 @@ pub struct Auth {
     client: Client,
     catalog: Catalog,
     /// Documents whose links have changed. `None` stands for any document.
-    pub(super) changes: broadcast::Sender<Option<DocumentId>>,
+    changes: broadcast::Sender<Option<DocumentId>>,
 }
 
 /// Reasons why a request is refused.
@@ -134,6 +134,11 @@ impl Auth {
             Some((member, Some(_))) => Ok(claims.clone().of_member(&member)),
             _ => Err(BadToken::SignedOut.into()),
         }
+    }
+
+    /// Reports the documents whose permissions change. `None` stands for any document.
+    pub fn subscribe(&self) -> broadcast::Receiver<Option<DocumentId>> {
+        self.changes.subscribe()
     }
 
     /// Keeps the published keys up to date.

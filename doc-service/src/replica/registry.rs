@@ -12,7 +12,7 @@ use rustidocs_runtime::task::spawn;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
 use shared::names::DocumentId;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use super::calls::Problem;
 use super::content::Content;
@@ -43,7 +43,10 @@ pub struct Registry {
 
 /// A handle to the task of a replica. The replica stays open while a handle exists outside the registry.
 #[derive(Debug, Clone)]
-pub(super) struct Replica(mpsc::Sender<ToReplica>);
+pub(crate) struct Replica {
+    inbox: mpsc::Sender<ToReplica>,
+    changes: watch::Receiver<()>,
+}
 
 /// One browser's connection to a spreadsheet.
 #[derive(Debug)]
@@ -107,11 +110,11 @@ impl Registry {
 
     /// Returns the replica of a document if it is open.
     pub(super) fn get(&self, id: &DocumentId) -> Option<Replica> {
-        self.replicas.get(id).map(|replica| replica.clone()).filter(|replica| !replica.0.is_closed())
+        self.replicas.get(id).map(|replica| replica.clone()).filter(|replica| !replica.inbox.is_closed())
     }
 
     /// Returns the replica of a document, opening it if necessary.
-    pub(super) async fn open(self: &Arc<Self>, id: &DocumentId) -> Result<Replica, Problem> {
+    pub(crate) async fn open(self: &Arc<Self>, id: &DocumentId) -> Result<Replica, Problem> {
         match self.get(id) {
             Some(replica) => Ok(replica),
             None => Ok(self.start(id, self.service.options(id).await?)?),
@@ -122,7 +125,7 @@ impl Registry {
         // A save can do without a replica, so it leaves room for browsers.
         let replica =
             if self.replicas.len() < REPLICAS_MAX / 2 { self.open(id).await.ok()? } else { self.get(id)? };
-        let _ = replica.0.try_send(ToReplica::KeepOpen(KEPT_AFTER_SAVE));
+        let _ = replica.inbox.try_send(ToReplica::KeepOpen(KEPT_AFTER_SAVE));
         let state = replica.inspect(|content| {
             Some((content.document().revision().ok()?, content.sheet()?.state(Default::default())))
         });
@@ -132,26 +135,32 @@ impl Registry {
     fn start(self: &Arc<Self>, id: &DocumentId, options: DocumentOptions) -> Result<Replica, CloseReason> {
         let is_full = self.replicas.len() >= REPLICAS_MAX;
         match self.replicas.entry(id.clone()) {
-            Entry::Occupied(known) if !known.get().0.is_closed() => Ok(known.get().clone()),
+            Entry::Occupied(known) if !known.get().inbox.is_closed() => Ok(known.get().clone()),
             Entry::Vacant(_) if is_full => Err(CloseReason::Full("open documents")),
             entry => {
                 let (sender, inbox) = mpsc::channel(SHEET_INBOX_MESSAGES_MAX);
+                let (changed, changes) = watch::channel(());
                 let (registry, id) = (self.clone(), id.clone());
                 spawn(async move {
                     // The check holds the map's lock, so nobody can get a handle to a replica that is
                     // closing.
-                    let is_unused = |_: &_, replica: &Replica| replica.0.strong_count() == 1;
+                    let is_unused = |_: &_, replica: &Replica| replica.inbox.strong_count() == 1;
                     let retire = || registry.replicas.remove_if(&id, is_unused).is_some();
-                    task::run(&registry.service, &id, options, inbox, retire).await;
-                    registry.replicas.remove_if(&id, |_, replica| replica.0.is_closed());
+                    task::run(&registry.service, &id, options, inbox, changed, retire).await;
+                    registry.replicas.remove_if(&id, |_, replica| replica.inbox.is_closed());
                 });
-                Ok(entry.insert(Replica(sender)).clone())
+                Ok(entry.insert(Replica { inbox: sender, changes }).clone())
             }
         }
     }
 }
 
 impl Replica {
+    /// Reports changes to the content, until the replica closes.
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
+        self.changes.clone()
+    }
+
     /// Runs a function on the current content. Browsers wait meanwhile.
     pub(super) async fn inspect<T: Send + 'static>(
         &self,
@@ -174,7 +183,7 @@ impl Replica {
     async fn request<T>(&self, message: impl FnOnce(Reply<T>) -> ToReplica) -> Result<T, CloseReason> {
         let (reply, response) = oneshot::channel();
         let exchange = async {
-            let _ = self.0.send(message(reply)).await;
+            let _ = self.inbox.send(message(reply)).await;
             response.await.map_err(|_| CloseReason::reloading())?
         };
         let late = |_| CloseReason::ClusterAway("the document did not open in time".into());
@@ -207,6 +216,6 @@ impl Viewer {
     }
 
     async fn send(&self, message: FromBrowser) {
-        let _ = self.replica.0.send(ToReplica::Browser(message)).await;
+        let _ = self.replica.inbox.send(ToReplica::Browser(message)).await;
     }
 }

@@ -14,7 +14,7 @@ use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use super::content::{Content, Merged};
 use super::events::feed::Feed;
@@ -64,10 +64,11 @@ pub(super) async fn run(
     id: &DocumentId,
     options: DocumentOptions,
     mut inbox: mpsc::Receiver<ToReplica>,
+    changed: watch::Sender<()>,
     retire: impl Fn() -> bool,
 ) {
     let served = async {
-        let (mut actor, mut wake) = Actor::open(service.clone(), id.clone(), options).await?;
+        let (mut actor, mut wake) = Actor::open(service.clone(), id.clone(), options, changed).await?;
         loop {
             let (is_tick, weight) = (matches!(wake, Wake::Tick), actor.weight_of(&wake));
             let handled = memory::work(weight, move || (actor.handle(wake), actor)).await;
@@ -109,6 +110,8 @@ struct Actor {
     outgoing: VecDeque<Outgoing>,
     browsers: Browsers,
     feed: Option<Feed>,
+    /// Signalled after each edit.
+    changed: watch::Sender<()>,
     jobs: VecDeque<(Job, Reply<()>)>,
     /// Notified when formulas have new values.
     computed: Arc<Notify>,
@@ -145,6 +148,7 @@ impl Actor {
         service: Arc<Service>,
         id: DocumentId,
         options: DocumentOptions,
+        changed: watch::Sender<()>,
     ) -> Result<(Box<Actor>, Wake), CloseReason> {
         let computed = Arc::new(Notify::new());
         let notify = computed.clone();
@@ -161,6 +165,7 @@ impl Actor {
             outgoing: VecDeque::new(),
             browsers: Browsers::default(),
             feed: None,
+            changed,
             jobs: VecDeque::new(),
             computed,
             opened_at: now,
@@ -359,6 +364,7 @@ impl Actor {
     }
 
     fn notify_followers(&mut self, author: Option<Author>, delta: Vec<Delta>) -> Result<(), CloseReason> {
+        self.changed.send_replace(());
         if let Some(feed) = &mut self.feed {
             feed.push(self.content.snapshot()?, author, delta);
         }

@@ -3,7 +3,7 @@
 //! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
 //! - [`metrics`], [`log`], [`health`]: monitoring. [`survey`]: the state of the cluster's machines.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
-//! - [`bad_settings`]: the error for an invalid flag.
+//! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: changes that apps watch.
 
 pub mod announce;
 pub mod bad_settings;
@@ -11,6 +11,7 @@ pub mod fetch;
 pub mod health;
 pub mod log;
 pub mod metrics;
+pub mod notifications;
 pub mod outbox;
 pub mod survey;
 pub mod ticker;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
-use rustidocs_catalog::comment_keys;
+use rustidocs_catalog::{Catalog, comment_keys};
 use rustidocs_document::catalog::Meta;
 use rustidocs_editor::comments::Thread;
 use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
@@ -135,6 +135,7 @@ impl<'a> Comments<'a> {
             }
             let (threads, _) = decided.ok_or_else(|| unsaved("there is no answer"))??;
             self.tell(waiting(&threads, owner)).await.map_err(CatalogError::from)?;
+            Catalog::new(self.client.clone()).notify(self.id, &meta.workspace);
             self.client.prove_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
             // The proof may come from a new primary, which never got the change.
             if self.is_done(digest).await.map_err(CatalogError::from)? {

@@ -3,7 +3,7 @@
 import type { Access, Role } from './generated/http'
 import { messages } from './messages'
 import { keepOwnName, ownName, type Person, person } from './person'
-import { SESSION, tokenFor } from './tokens'
+import { protocolsFor, tokenFor } from './tokens'
 
 /** Returns true if a role may change documents. */
 export const mayWrite = (role: Role): boolean => role === 'write' || role === 'admin'
@@ -56,7 +56,7 @@ export function session(document: string, access: Access, report: Session['repor
   const listeners = new Set<() => void>()
   const token = tokenFor(document)
   return {
-    protocols: token === null || token === SESSION ? [] : ['rustidocs', `token.${token}`],
+    protocols: protocolsFor(token),
     role: access.role,
     canWrite: mayWrite(access.role),
     get name() {

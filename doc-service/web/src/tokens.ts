@@ -108,3 +108,7 @@ export const invitedTo = (): string[] => [...ofBrowser.tokens.keys()].filter(doc
 export function forgetTokens(): void {
   for (const store of [ofTab, ofBrowser]) store.change(tokens => tokens.clear())
 }
+
+/** Returns the WebSocket subprotocols that carry a token. A session uses its cookie instead. */
+export const protocolsFor = (token: string | null): string[] =>
+  token === null || token === SESSION ? [] : ['rustidocs', `token.${token}`]

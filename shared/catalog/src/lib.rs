@@ -1,6 +1,9 @@
 //! The document catalog in the cluster: the hashes `doc:{ID}:meta`, and a list for each workspace, sorted by
 //! modification time.
 
+pub mod notifications;
+
+use notifications::Topic;
 use rustidocs_document::catalog::meta::LAST_FIELD;
 use rustidocs_document::catalog::{Found, Meta, Search, Sharing};
 use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
@@ -58,7 +61,9 @@ impl Catalog {
             match self.client.watched(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
             {
                 Watched::Done(_) => {
-                    return self.list_as(id, &meta.workspace, meta.modified).await.map(|()| true);
+                    self.list_as(id, &meta.workspace, meta.modified).await?;
+                    self.notify(id, &meta.workspace);
+                    return Ok(true);
                 }
                 Watched::NotWanted => return Ok(false),
                 Watched::Changed => {}
@@ -196,12 +201,13 @@ impl Catalog {
             && self.set(id, &[("title", title), ("modified", &now.to_string())]).await?
         {
             self.list_as(id, &meta.workspace, now).await?;
+            self.notify(id, &meta.workspace);
         }
         Ok(())
     }
 
     /// Deletes a document, and remembers this for a while. So clients that still have the document open do
-    /// not bring it back. Nobody is notified. It also works when the memory of the server is full.
+    /// not bring it back. Open rooms are not closed. It also works when the memory of the server is full.
     ///
     /// # Errors
     ///
@@ -238,7 +244,15 @@ impl Catalog {
             deleted => _ = deleted?,
         }
         let unlist = Command::new("ZREM").key(workspace_key(workspace)).arg(id.as_str()).idempotent();
-        self.client.call(unlist).await.map(drop)
+        self.client.call(unlist).await?;
+        self.notify(id, workspace);
+        Ok(())
+    }
+
+    /// Notifies apps that the metadata or the comments of a document have changed. Lists depend on both.
+    pub fn notify(&self, id: &DocumentId, workspace: &str) {
+        Topic::Document(id).publish(&self.client);
+        Topic::List(workspace).publish(&self.client);
     }
 
     /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].

@@ -63,7 +63,8 @@ pub async fn connect(
     document: &DocumentId,
 ) -> Result<Connection, ConnectionError> {
     let silent = |_| ConnectionError::Unreachable("the server does not answer".into());
-    let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, document)).await;
+    let path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
+    let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, &path)).await;
     let mut socket = attempt.map_err(silent)??;
     // The service begins with the right of the person, or closes because there is none.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
@@ -103,19 +104,19 @@ fn right_in(message: &[u8]) -> Option<Access> {
     }
 }
 
-async fn handshake(
+/// Opens a WebSocket to a path of the service.
+pub(crate) async fn handshake(
     authority: &str,
     prefix: &str,
     encryption: Option<&Encryption>,
     token: Option<&Token>,
-    document: &DocumentId,
+    path: &str,
 ) -> Result<Socket, ConnectionError> {
     let stream = connect::connect(authority, encryption).await.map_err(|error| match error {
         NoConnection::Away(error) => ConnectionError::Unreachable(error.to_string()),
         NoConnection::Distrusted(words) => ConnectionError::Refused(words),
     })?;
-    let name = path_segment(document.as_str());
-    let address = format!("ws://{authority}{prefix}/ws/{name}?saved=1&access=1&pulse=1");
+    let address = format!("ws://{authority}{prefix}{path}");
     let mut request = address.into_client_request().map_err(no_handshake)?;
     if let Some(value) = token.and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
         request.headers_mut().insert(AUTHORIZATION, value);

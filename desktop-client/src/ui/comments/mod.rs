@@ -21,9 +21,11 @@ use shared::names::DocumentId;
 
 use super::named::named;
 use crate::i18n::{tr, trn};
+use crate::session::changes::Topic;
 use crate::session::comments::CommentStore;
 use crate::session::status::{Connection, Status};
 use crate::ui::status_bar::StatusBar;
+use crate::ui::watch::Watch;
 
 mod card;
 mod composer;
@@ -33,8 +35,8 @@ use card::Card;
 use composer::{Composer, Draft};
 use list::List;
 
-/// Time between two questions for the comments of others.
-const READ_EVERY_S: u32 = 3;
+/// Interval for retrying unsent commands and failed reads.
+const RETRY_EVERY_S: u32 = 3;
 
 /// Time without edits and moves after which the anchors are looked for. So typing never waits for that.
 const CALM: Duration = Duration::from_millis(400);
@@ -107,6 +109,9 @@ struct Open {
     revision: String,
     /// The thread at the caret when it was last looked for.
     at_caret: Option<String>,
+    /// False until a read succeeds, and after one has failed.
+    is_current: bool,
+    _watch: Option<Watch>,
 }
 
 impl Comments {
@@ -173,8 +178,8 @@ impl Comments {
         let this = Rc::downgrade(&comments);
         comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.toggled()));
         let this = Rc::downgrade(&comments);
-        glib::timeout_add_seconds_local(READ_EVERY_S, move || {
-            this.upgrade().inspect(|this| this.sync()).is_some().into()
+        glib::timeout_add_seconds_local(RETRY_EVERY_S, move || {
+            this.upgrade().inspect(|this| this.retry()).is_some().into()
         });
         comments
     }
@@ -199,8 +204,22 @@ impl Comments {
     pub fn open(self: &Rc<Self>, id: DocumentId, kind: Kind, subject: Rc<dyn Subject>) {
         let threads = self.store().map(|store| store.kept(&id)).unwrap_or_default();
         self.composer.show_for(&id);
-        let (status, revision, at_caret) = Default::default();
-        self.open.replace(Some(Open { id, kind, subject, status, threads, revision, at_caret }));
+        let this = Rc::downgrade(self);
+        let changed = move || _ = this.upgrade().inspect(|this| this.sync());
+        let _watch =
+            self.store().map(|store| Watch::new(store.api.clone(), Topic::Document(id.to_string()), changed));
+        let (status, revision, at_caret, is_current) = Default::default();
+        self.open.replace(Some(Open {
+            id,
+            kind,
+            subject,
+            status,
+            threads,
+            revision,
+            at_caret,
+            is_current,
+            _watch,
+        }));
         self.button.set_visible(true);
         self.draw();
     }
@@ -381,6 +400,13 @@ impl Comments {
         })));
     }
 
+    fn retry(self: &Rc<Self>) {
+        let is_stale = self.open.borrow().as_ref().is_some_and(|open| !open.is_current);
+        if is_stale || self.store().is_some_and(|store| store.has_pending()) {
+            self.sync();
+        }
+    }
+
     async fn send(&self, store: &Rc<CommentStore>) {
         while let Some((sent, outcome)) = store.send_next().await {
             match outcome {
@@ -401,8 +427,12 @@ impl Comments {
         let online = |open: &&Open| open.status.connection == Connection::Online;
         let open = self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.revision.clone()));
         let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };
+        let list = store.read(&id, &name, &known).await;
+        if let Some(open) = self.open.borrow_mut().as_mut().filter(|open| open.id == id) {
+            open.is_current = list.is_ok();
+        }
         // The status bar tells of a lost connection.
-        if let Ok(ThreadList { revision, threads: Some(threads) }) = store.read(&id, &name, &known).await {
+        if let Ok(ThreadList { revision, threads: Some(threads) }) = list {
             self.change(store, id.as_str(), |open| (open.revision, open.threads) = (revision, threads));
         }
     }

@@ -4,6 +4,7 @@
 //!
 //! - [`websocket`]: `/ws/{ID}`: upgrades a request to a WebSocket that joins a room. [`sheets`]:
 //!   `/sheets/{ID}`: the same for a browser that shows a sheet. `/hocuspocus`: for HocuspocusProvider.
+//! - `changes`: `/changes`: notifications for the apps.
 //! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
 //! - [`documents`]: documents and their content. [`team`]: users and permissions.
 //! - [`operations`]: health, metrics, webhooks and the API description.
@@ -11,6 +12,7 @@
 //! - [`query`]: parameters in addresses. [`error`]: answers to failed requests.
 
 pub mod caller;
+mod changes;
 pub mod documents;
 pub mod error;
 pub mod operations;
@@ -98,6 +100,7 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/ws/{*id}", get(websocket::upgrade))
         .route("/hocuspocus", get(websocket::hocuspocus))
         .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(replicas.clone())))
+        .route("/changes", get(changes::upgrade).layer(Extension(replicas.clone())))
         .fallback(websocket::nowhere)
         .method_not_allowed_fallback(not_that)
         .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))

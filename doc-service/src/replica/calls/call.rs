@@ -294,6 +294,15 @@ impl Problem {
         CatalogError::Damaged(why.to_string()).into()
     }
 
+    /// Converts a failure to open a document into the reason for closing a WebSocket.
+    pub fn into_close_reason(self) -> CloseReason {
+        if self.status.is_client_error() {
+            CloseReason::BadAddress(self.message)
+        } else {
+            CloseReason::ClusterAway(self.message)
+        }
+    }
+
     /// Returns the problem as programs read it.
     pub fn details(self) -> ProblemDetails {
         let Problem { status, code, message, pointer } = self;

@@ -15,6 +15,7 @@
 //! edit, whether it was deleted, expired or evicted; the service writes it again.
 
 use bytes::Bytes;
+use rustidocs_catalog::notifications::Topic;
 use rustidocs_catalog::set_missing;
 use rustidocs_document::text::with_lf;
 use rustidocs_document::update::{Bounds, Pieces, Update};
@@ -87,6 +88,7 @@ pub async fn take(catalog: &Catalog, memory: &Memory, id: &DocumentId) -> Result
             if let Err(error) = catalog.modified(&meta, now_ms()).await {
                 tracing::warn!(document = %id, %error, "the document is not listed yet");
             }
+            Topic::List(&meta.workspace).publish(client);
             return Ok(Found::Document(meta));
         }
     }

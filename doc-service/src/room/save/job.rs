@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::has_formulas;
+use rustidocs_catalog::notifications::Topic;
 use rustidocs_catalog::set_missing;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::people::Author;
@@ -256,7 +257,8 @@ impl Job {
         if is_new {
             commands.extend(set_missing(&meta));
         }
-        if is_new || self.is_modified || differs {
+        let is_modified = is_new || self.is_modified || differs;
+        if is_modified {
             commands.push(self.note_modified(&meta, &trimmed.entries).await?);
         }
         commands.extend(match (has_lease, self.is_last) {
@@ -267,6 +269,9 @@ impl Job {
         if !stored.replace(&self.client, commands).await? {
             // Another service has saved, another program has written the text, or the title has changed.
             return Err(Stop::Again);
+        }
+        if is_modified {
+            Topic::List(&meta.workspace).publish(&self.client);
         }
         if is_new {
             self.catalog.webhooks.created(&meta).await;

@@ -190,7 +190,9 @@ impl Catalog {
         if !self.documents.set(&meta.id, &[(field, value), ("modified", &modified.to_string())]).await? {
             return Err(CatalogError::Unknown(meta.id));
         }
-        self.modified(&meta, modified).await.map(|()| Meta { modified, ..meta })
+        self.modified(&meta, modified).await?;
+        self.documents.notify(&meta.id, &meta.workspace);
+        Ok(Meta { modified, ..meta })
     }
 
     /// Deletes a document. The cluster remembers the deletion for a while, so that services that still have

@@ -1,5 +1,6 @@
 //! Programs read and write with plain HTTP: `docs/API.md`.
 
+mod changes;
 mod control;
 mod events;
 mod examples;

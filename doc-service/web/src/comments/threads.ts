@@ -1,14 +1,15 @@
 // The threads of the open document: asks for those of others, and sends the person's own commands.
 
 import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
+import { watch } from '../changes'
 import type { Thread, ThreadList } from '../generated/http'
 import { canOpenOffline } from '../offline/copies'
 import type { Session } from '../session'
 import { keep, recall, THREADS } from '../storage'
-import { commentsPath, sendUnsent, threadOf } from './unsent'
+import { commentsPath, sendUnsent, threadOf, unsent } from './unsent'
 
-/** Time between two questions for the comments of others, as in the window. */
-const READ_EVERY_MS = 3_000
+/** Interval for retrying unsent commands and failed reads. */
+const RETRY_MS = 3_000
 
 /** Most characters of the threads that the browser keeps. Tokens and unsent comments need room in the same storage. */
 const KEPT_CHARS_MAX = 500_000
@@ -24,6 +25,8 @@ export class Threads {
   private isSyncing = false
   private isAsked = false
   private wantsAll = false
+  /** True if the last read failed or was postponed. */
+  private isStale = false
   /** True if the service does not take the token any more. Another one comes only with another visit. */
   private isBarred = false
 
@@ -34,7 +37,10 @@ export class Threads {
     private readonly changed: (isRefused?: boolean) => void,
   ) {
     this.saved = kept().find(([id]) => id === info.id)?.[1] ?? []
-    setInterval(() => void this.sync(), READ_EVERY_MS)
+    watch({ document: info.id }, () => this.sync().then(() => true))
+    setInterval(() => {
+      if (this.isStale || unsent().some(it => it.refusal === undefined)) void this.sync()
+    }, RETRY_MS)
     void this.sync()
   }
 
@@ -68,6 +74,7 @@ export class Threads {
   }
 
   private async read(): Promise<void> {
+    this.isStale = !this.isBarred
     if (this.isBarred || (document.hidden && this.revision !== '')) return
     if (this.wantsAll) this.revision = ''
     this.wantsAll = false
@@ -80,6 +87,7 @@ export class Threads {
       isPoll: true,
     })
     this.revision = revision
+    this.isStale = false
     if (threads == null) return
     this.saved = threads
     this.changed()

@@ -3,6 +3,7 @@
 import { access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
 import { type DocumentInfo, isAway, type RequestError, request } from '../api'
+import { watch } from '../changes'
 import type { Access, Role } from '../generated/http'
 import { messages } from '../messages'
 import { forgetAfterRefusal, OpenCopy, recallCopy } from '../offline/copies'
@@ -20,9 +21,6 @@ import { askToDelete, changes, copying, create, downloads, rename } from './acti
 import { Keyboard } from './keyboard'
 import { People } from './people'
 import { isOnlyHere, StatusLine } from './status'
-
-/** Time between two looks at the title, which others may change. */
-const TITLE_EVERY_MS = 15_000
 
 /** Pause before a document that could not be reached is asked for again. */
 const AGAIN_AFTER_MS = 1_000
@@ -216,15 +214,17 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
     field.blur()
     keyboard.focus()
   })
-  const look = async (): Promise<void> => {
-    if (document.hidden || document.activeElement === field) return
-    const { title } = await request<DocumentInfo>('GET', `${documentPath(info.id)}?format=info`, { document: info.id })
-    if (title !== info.title && document.activeElement !== field) show(title)
-  }
-  // A failed look says nothing: the status line tells of a lost connection.
-  setInterval(() => {
-    void look().catch(() => {})
-  }, TITLE_EVERY_MS)
+  watch({ document: info.id }, async () => {
+    if (document.activeElement === field) return false
+    try {
+      const { title } = await request<DocumentInfo>('GET', `${documentPath(info.id)}?format=info`, { document: info.id })
+      if (title !== info.title && document.activeElement !== field) show(title)
+      return title === info.title
+    } catch (error) {
+      // The status line reports a lost connection.
+      return !isAway(error)
+    }
+  })
   return field
 }
 

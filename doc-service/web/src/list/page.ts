@@ -3,6 +3,7 @@
 import { access } from '../access'
 import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, isAway, type RequestError, request, WAIT_MS } from '../api'
+import { watch } from '../changes'
 import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
 import { create } from '../document/actions'
@@ -21,9 +22,6 @@ import { fill, h, say, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { grouped, type MenuItem, menuButton } from '../ui/menu'
 import { Row } from './row'
-
-/** Time between two reads of the list, as in the window. */
-const READ_EVERY_MS = 4_000
 
 /** Time after a letter in the search field before the service is asked. */
 const SEARCH_AFTER_MS = 200
@@ -126,9 +124,11 @@ class List {
     this.making.hidden = true
     void this.read().then(deliverUnsaved)
     void this.showUnsavedSheets().catch(() => {})
-    setInterval(() => {
-      if (!document.hidden) void this.read()
-    }, READ_EVERY_MS)
+    watch({}, async () => {
+      if (this.isReading) return false
+      await this.read()
+      return this.trouble.hidden === true && (this.query === '' || this.found?.query === this.query)
+    })
     document.addEventListener('visibilitychange', () => {
       if (!document.hidden) void this.read()
     })

@@ -2,13 +2,14 @@
 
 import { Facet } from '@codemirror/state'
 import { isAway, RequestError, requestBlob } from '../api'
+import { watch } from '../changes'
 import type { Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { fill, h } from '../ui/dom'
 import type { Embed } from './embeds'
 
-/** Time after which a range or a chart is asked for again, and the same after a refusal. */
-const REFRESH_MS = 2_000
+/** Time before a failed request is retried: if the service was unreachable, and otherwise. */
+const RECONNECT_MS = 2_000
 const RETRY_MS = 15_000
 const TICK_MS = 500
 
@@ -28,11 +29,15 @@ interface Known {
   answer: string
   /** True if it may be out of date, because the service did not answer or was not asked. */
   isStale: boolean
-  /** The time of the next request, as `performance.now`. */
+  /** True if it has been requested since its workbook last changed. */
+  isCurrent: boolean
+  /** The earliest time of the next request, as `performance.now`. */
   due: number
   /** The elements that show it, with the words for those who cannot see it. */
   elements: Map<HTMLElement, string>
 }
+
+const prefersDark = (): boolean => matchMedia('(prefers-color-scheme: dark)').matches
 
 /** The figures of the text in an editor. */
 export const figuresOf = Facet.define<Figures, Figures | undefined>({ combine: all => all[0] })
@@ -41,6 +46,9 @@ export const figuresOf = Facet.define<Figures, Figures | undefined>({ combine: a
 export class Figures {
   private readonly known = new Map<string, Known>()
   private readonly timer = setInterval(() => this.loadDue(), TICK_MS)
+  /** Functions that stop watching each workbook with a figure near the screen. */
+  private readonly watched = new Map<string, () => void>()
+  private isDark = prefersDark()
   private loading = 0
 
   /** `changed` is called when the size of an element may have changed. */
@@ -52,10 +60,18 @@ export class Figures {
   /** Makes an element that shows something as long as it is in the page. */
   element(embed: Embed, words: string): HTMLElement {
     const content = { words: messages.figures.loading }
-    const known = this.known.get(embed.path) ?? { embed, content, answer: '', isStale: false, due: 0, elements: new Map() }
+    const known = this.known.get(embed.path) ?? {
+      embed,
+      content,
+      answer: '',
+      isStale: false,
+      isCurrent: false,
+      due: 0,
+      elements: new Map(),
+    }
     this.known.set(embed.path, known)
     // Nobody has asked for it while it was far from the screen.
-    known.isStale ||= known.answer !== '' && known.due < performance.now() - RETRY_MS
+    known.isStale ||= known.answer !== '' && !known.isCurrent && known.due < performance.now() - RETRY_MS
     const element = h('span', { class: `figure is-${embed.kind}` })
     known.elements.set(element, words)
     this.draw(known, element, words)
@@ -76,11 +92,34 @@ export class Figures {
 
   close(): void {
     clearInterval(this.timer)
+    this.watchOnly(new Set())
     for (const { content } of this.known.values()) release(content)
     this.known.clear()
   }
 
+  private watchOnly(workbooks: Set<string>): void {
+    const invalidate = (id: string): boolean => {
+      for (const known of this.known.values()) known.isCurrent &&= known.embed.document !== id
+      return true
+    }
+    for (const [id, stop] of this.watched) {
+      if (workbooks.has(id)) continue
+      stop()
+      invalidate(id)
+      this.watched.delete(id)
+    }
+    for (const id of workbooks)
+      if (!this.watched.has(id))
+        this.watched.set(
+          id,
+          watch({ content: id }, () => invalidate(id)),
+        )
+  }
+
   private loadDue(): void {
+    const workbooks = new Set<string>()
+    if (this.isDark !== prefersDark()) this.watchOnly(workbooks)
+    this.isDark = prefersDark()
     for (const [path, known] of this.known) {
       for (const element of known.elements.keys()) if (!element.isConnected) known.elements.delete(element)
       if (known.elements.size === 0 && this.known.size > KEPT_MAX) {
@@ -92,29 +131,34 @@ export class Figures {
         // A text that is read may be printed, so all its figures are loaded once.
         return height > 0 && (known.due === 0 || (bottom > -innerHeight && top < 2 * innerHeight))
       }
-      const isDue = this.loading < LOADING_MAX && !document.hidden && known.due <= performance.now()
-      if (isDue && [...known.elements.keys()].some(isNear)) void this.load(known)
+      const isLive = known.embed.kind !== 'picture' && known.answer !== ''
+      const isDue = this.loading < LOADING_MAX && !known.isCurrent && known.due <= performance.now()
+      if (document.hidden || !(isLive || isDue) || ![...known.elements.keys()].some(isNear)) continue
+      if (isLive) workbooks.add(known.embed.document)
+      if (isDue) void this.load(known)
     }
+    this.watchOnly(workbooks)
   }
 
   private async load(known: Known): Promise<void> {
     const { kind, path, document } = known.embed
-    const isDark = matchMedia('(prefers-color-scheme: dark)').matches
+    known.isCurrent = true
     known.due = Number.POSITIVE_INFINITY
     this.loading++
     const before = { ...known }
     try {
-      const query = kind === 'picture' ? '' : `?locale=${encodeURIComponent(navigator.language)}&dark=${isDark}`
+      const query = kind === 'picture' ? '' : `?locale=${encodeURIComponent(navigator.language)}&dark=${this.isDark}`
       const blob = await requestBlob(path + query, document)
       const answer = kind === 'picture' ? path : await blob.text()
       if (answer !== known.answer)
         known.content = kind === 'range' ? { cells: JSON.parse(answer) } : { picture: await decoded(blob) }
       Object.assign(known, { answer, isStale: false })
-      if (kind !== 'picture') known.due = performance.now() + REFRESH_MS
+      if (kind !== 'picture') known.due = performance.now()
     } catch (error) {
+      known.isCurrent = false
       known.isStale = isAway(error) && known.answer !== ''
       if (!known.isStale) Object.assign(known, { answer: '', content: { words: reason(error, kind) } })
-      known.due = performance.now() + (isAway(error) ? REFRESH_MS : RETRY_MS)
+      known.due = performance.now() + (isAway(error) ? RECONNECT_MS : RETRY_MS)
     }
     this.loading--
     if (known.content !== before.content || known.isStale !== before.isStale) {

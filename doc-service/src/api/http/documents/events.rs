@@ -176,14 +176,11 @@ async fn serve(
     let (came_at, (mut sink, mut stream)) = (Instant::now(), socket.split());
     let served = async {
         let _permit = replicas.service().auth.quotas.take(authorization.claims(), None)?;
-        let follower =
-            replicas.registry.follow(authorization.document(), after).await.map_err(|problem| {
-                if problem.status.is_client_error() {
-                    CloseReason::BadAddress(problem.message)
-                } else {
-                    CloseReason::ClusterAway(problem.message)
-                }
-            })?;
+        let follower = replicas
+            .registry
+            .follow(authorization.document(), after)
+            .await
+            .map_err(Problem::into_close_reason)?;
         tokio::select! {
             biased;
             denied = authorization.ended() => Err(denied.into()),

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use rustidocs_catalog::notifications::Topic;
 use rustidocs_document::Kind;
 use rustidocs_document::people::member::Action;
 use rustidocs_runtime::client::document::LogId;
@@ -134,5 +135,10 @@ async fn mark(
     service.auth.role_in_list(claims)?;
     service.auth.allow(claims, &id, Role::Read).await?;
     mark.set(&service.client, claims, &id, is_set).await?;
+    if mark == Mark::Star
+        && let Ok(meta) = service.catalog.info(&id).await
+    {
+        Topic::List(&meta.workspace).publish(&service.client);
+    }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,0 +1,60 @@
+//! Delivers [change notifications](rustidocs_catalog::notifications) to the connections that watch them.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+
+use parking_lot::Mutex;
+use rustidocs_catalog::notifications::{CHANNEL, Topic};
+use rustidocs_runtime::client::{Client, Event};
+use rustidocs_runtime::time::{Duration, sleep};
+use tokio::sync::watch;
+
+/// Pause after a failed subscription.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// Number of topics between two sweeps for those that nobody watches any more.
+const SWEEP_EVERY: usize = 64;
+
+/// The watched topics, by name.
+#[derive(Debug, Default)]
+pub struct Notifications(Mutex<BTreeMap<String, watch::Sender<()>>>);
+
+impl Notifications {
+    /// Starts watching a topic.
+    pub fn watch(&self, topic: Topic<'_>) -> watch::Receiver<()> {
+        let mut topics = self.0.lock();
+        if topics.len().is_multiple_of(SWEEP_EVERY) {
+            topics.retain(|_, watchers| !watchers.is_closed());
+        }
+        topics.entry(topic.name()).or_default().subscribe()
+    }
+
+    /// Forwards notifications from the cluster.
+    pub async fn run(&self, client: &Client) -> Infallible {
+        loop {
+            match client.subscribe(CHANNEL).await {
+                Ok(mut subscription) => {
+                    self.notify_all();
+                    while let Some(event) = subscription.next().await {
+                        match event {
+                            Event::Message { payload, .. } => self.notify(&String::from_utf8_lossy(&payload)),
+                            Event::Resumed => self.notify_all(),
+                            Event::Lost => {}
+                        }
+                    }
+                }
+                Err(error) => tracing::warn!(%error, "failed to subscribe to {CHANNEL}"),
+            }
+            sleep(RETRY_AFTER).await;
+        }
+    }
+
+    fn notify(&self, name: &str) {
+        self.0.lock().get(name).inspect(|watchers| watchers.send_replace(()));
+    }
+
+    /// Makes up for notifications that may have been missed.
+    fn notify_all(&self) {
+        self.0.lock().values().for_each(|watchers| watchers.send_replace(()));
+    }
+}

@@ -1,0 +1,81 @@
+//! Change notifications for the apps (`docs/decisions/change-notifications.md`).
+
+use futures_util::StreamExt;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::testing::Service;
+use rustidocs_runtime::time::{Duration, timeout};
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::{WebSocketStream, client_async};
+
+use crate::support::stage::service_on;
+use crate::support::team::{User, stage};
+use crate::support::tokens::keys;
+
+/// Shorter than the interval at which the service notifies without a change.
+const DEADLINE: Duration = Duration::from_secs(40);
+
+struct Watcher(WebSocketStream<TcpStream>);
+
+impl Watcher {
+    async fn open(service: &Service, user: &User, query: &str) -> Watcher {
+        let mut request =
+            format!("ws://{}/changes?{query}", service.address()).into_client_request().unwrap();
+        request.headers_mut().insert("authorization", format!("Bearer {}", user.token).parse().unwrap());
+        Watcher(client_async(request, TcpStream::connect(&service.address()).await.unwrap()).await.unwrap().0)
+    }
+
+    /// Returns the next text or close code.
+    async fn next(&mut self) -> String {
+        let next = async {
+            loop {
+                match self.0.next().await.unwrap().unwrap() {
+                    Message::Text(text) => return text.to_string(),
+                    Message::Close(frame) => return frame.unwrap().code.to_string(),
+                    _ => {}
+                }
+            }
+        };
+        timeout(DEADLINE, next).await.expect("a notification")
+    }
+}
+
+#[tokio::test]
+async fn changes_reach_watchers_on_another_service() {
+    let (stage, admin) = stage(&[]);
+    let other =
+        service_on(&stage.cluster, &keys(stage.cluster.folder().path()).each_ref().map(String::as_str));
+    for (query, request, body) in [
+        ("", "POST /documents", json!({ "kind": "sheet", "id": "shop" })),
+        ("document=shop", "PATCH /documents/shop", json!({ "title": "Shop" })),
+        ("content=shop", "PUT /documents/shop/values/A1", json!({ "values": [[1]] })),
+        (
+            "document=shop",
+            "POST /documents/shop/comments",
+            json!({ "do": "add", "cell": "A1", "text": "Why?" }),
+        ),
+    ] {
+        let mut watcher = Watcher::open(&other, &admin, query).await;
+        assert_eq!(watcher.next().await, "changed", "on connecting to {query}");
+        admin.does(request, body);
+        assert_eq!(watcher.next().await, "changed", "after {request}");
+    }
+}
+
+#[tokio::test]
+async fn guests_watch_only_their_document_until_their_link_is_revoked() {
+    let (stage, admin) = stage(&[]);
+    let [shared, private] = ["Shared", "Private"].map(|title| admin.writes(title, "text"));
+    let guest = admin.links(&shared, json!({ "role": "read" }));
+    for topic in ["document", "content"] {
+        assert_eq!(
+            Watcher::open(&stage.service, &guest, &format!("{topic}={private}")).await.next().await,
+            "4403"
+        );
+    }
+    let mut watcher = Watcher::open(&stage.service, &guest, &format!("content={shared}")).await;
+    assert_eq!(watcher.next().await, "changed");
+    admin.does(&format!("DELETE /links/{shared}?link={}", guest.id), Value::Null);
+    assert_eq!(watcher.next().await, "4401");
+}

@@ -1,0 +1,33 @@
+//! Notifies services of changes to metadata and comments, so that apps need not poll.
+
+use rustidocs_runtime::client::{Client, Command};
+use rustidocs_runtime::task;
+use shared::names::DocumentId;
+
+/// The cluster-wide channel. Each message is the [name](Topic::name) of a topic that has changed.
+pub const CHANNEL: &str = "docs:changes";
+
+/// Something that apps display and others can change.
+#[derive(Debug, Clone, Copy)]
+pub enum Topic<'a> {
+    /// The document list of this workspace.
+    List(&'a str),
+    /// The metadata and comments of a document.
+    Document(&'a DocumentId),
+}
+
+impl Topic<'_> {
+    /// Returns `list:WORKSPACE` or `document:ID`.
+    pub fn name(self) -> String {
+        match self {
+            Topic::List(workspace) => format!("list:{workspace}"),
+            Topic::Document(id) => format!("document:{id}"),
+        }
+    }
+
+    /// Publishes a notification in the background. It can be lost, so subscribers also refresh periodically.
+    pub fn publish(self, client: &Client) {
+        let (client, publish) = (client.clone(), Command::new("PUBLISH").arg(CHANNEL).arg(self.name()));
+        task::spawn(async move { client.call(publish).await });
+    }
+}
