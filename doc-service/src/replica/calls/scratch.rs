@@ -22,13 +22,7 @@ use super::{Problem, anchors};
 const COMMANDS_DEADLINE: Duration = Duration::from_secs(5);
 
 /// A scratch copy of either kind.
-pub(super) struct Scratch {
-    content: Content,
-    /// `None` after a change, until somebody asks.
-    revision: Option<u64>,
-}
-
-enum Content {
+pub(super) enum Scratch {
     Text(Box<ScratchText>),
     Workbook(Box<ScratchWorkbook>),
 }
@@ -46,33 +40,29 @@ impl Scratch {
     pub(super) fn load(options: DocumentOptions, state: &[u8]) -> Result<Scratch, BadUpdate> {
         // It must be random, as two replicas must never have the same one.
         let client = rng::random_u64() & NUMBER_MAX;
-        let content = match options.kind {
-            Kind::Text => ScratchText::load(options, client, state).map(|text| Content::Text(text.into())),
-            Kind::Sheet => ScratchWorkbook::load(client, state).map(|sheet| Content::Workbook(sheet.into())),
-        };
-        Ok(Scratch { content: content?, revision: None })
+        match options.kind {
+            Kind::Text => ScratchText::load(options, client, state).map(|text| Scratch::Text(text.into())),
+            Kind::Sheet => ScratchWorkbook::load(client, state).map(|sheet| Scratch::Workbook(sheet.into())),
+        }
     }
 
     pub(super) fn document(&self) -> &Document {
-        match &self.content {
-            Content::Text(text) => text.document.document(),
-            Content::Workbook(workbook) => workbook.document.document(),
+        match self {
+            Scratch::Text(text) => text.document.document(),
+            Scratch::Workbook(workbook) => workbook.document.document(),
         }
     }
 
     pub(super) fn revision(&mut self) -> Result<u64, Problem> {
-        let revision =
-            self.revision.map_or_else(|| self.document().revision(), Ok).map_err(Problem::damaged)?;
-        Ok(*self.revision.insert(revision))
+        self.document().revision().map_err(Problem::damaged)
     }
 
     /// Applies an update that was made elsewhere.
     pub(super) fn receive(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
-        let applied = match &mut self.content {
-            Content::Text(text) => text.document.apply(&[update]).1.pop(),
-            Content::Workbook(workbook) => workbook.receive(&[update]).pop(),
+        let applied = match self {
+            Scratch::Text(text) => text.document.apply(&[update]).1.pop(),
+            Scratch::Workbook(workbook) => workbook.receive(&[update]).pop(),
         };
-        self.revision.take_if(|_| applied != Some(Ok(Applied::Known)));
         applied.unwrap_or(Err(BadUpdate::Engine))
     }
 
@@ -97,7 +87,7 @@ impl Scratch {
     }
 
     pub(super) fn text(&mut self) -> Option<&mut ScratchText> {
-        if let Content::Text(text) = &mut self.content { Some(text) } else { None }
+        if let Scratch::Text(text) = self { Some(text) } else { None }
     }
 
     /// Makes the document like an earlier state, by a new edit.
@@ -106,9 +96,9 @@ impl Scratch {
         if !self.document().state_vector().covers(&Update::measure(state).map_err(Problem::damaged)?.1) {
             pending.add(vec![self.take(state)?])?;
         }
-        match &mut self.content {
-            Content::Workbook(workbook) => workbook.restore(state, pending),
-            Content::Text(text) => {
+        match self {
+            Scratch::Workbook(workbook) => workbook.restore(state, pending),
+            Scratch::Text(text) => {
                 text.restore(state, pending)?.map_or(Ok(()), |rest| pending.add(vec![self.take(&rest)?]))
             }
         }
@@ -124,8 +114,7 @@ impl Scratch {
     ) -> Result<(Value, PendingEdit), Problem> {
         let mut pending =
             PendingEdit { updates: Vec::new(), bytes: 0, begun_at: Instant::now(), cursor: None };
-        self.revision = None;
-        let answer = match (write, &mut self.content) {
+        let answer = match (write, &mut *self) {
             (Write::Content(format, _, Some(_)), _) if !format.is_single_sheet() => {
                 return Err(Problem::invalid("only CSV and TSV take the name of a sheet"));
             }
@@ -133,13 +122,13 @@ impl Scratch {
                 pending.add(vec![self.take(&update)?])?;
                 json!({})
             }
-            (Write::Content(Format::Text | Format::Markdown, bytes, _), Content::Text(text)) => {
+            (Write::Content(Format::Text | Format::Markdown, bytes, _), Scratch::Text(text)) => {
                 text.replace(&bytes, is_conditional, &mut pending)?;
                 json!({})
             }
             (
                 Write::Content(format @ (Format::Csv | Format::Tsv | Format::Xlsx), file, sheet),
-                Content::Workbook(workbook),
+                Scratch::Workbook(workbook),
             ) => workbook.replace(user, format, &file, sheet.as_deref().unwrap_or_default(), &mut pending)?,
             (Write::Content(..), _) => {
                 let message =
@@ -147,22 +136,22 @@ impl Scratch {
                 return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "format", message));
             }
             (Write::Restore(state), _) => self.restore(&state, &mut pending).map(|()| json!({}))?,
-            (Write::Suggestion(anchor, words), Content::Text(text)) => {
+            (Write::Suggestion(anchor, words), Scratch::Text(text)) => {
                 pending.add(anchors::replace(&mut text.document, &anchor, words)?)?;
                 json!({})
             }
             (Write::Suggestion(..), _) => return Err(Problem::invalid("only texts take suggestions")),
-            (Write::Commands(commands), Content::Text(text)) => text.run(commands, &mut pending)?,
-            (Write::Commands(commands), Content::Workbook(workbook)) => {
+            (Write::Commands(commands), Scratch::Text(text)) => text.run(commands, &mut pending)?,
+            (Write::Commands(commands), Scratch::Workbook(workbook)) => {
                 workbook.run(&mut user, commands, &mut pending)?
             }
-            (Write::Values(range, body), Content::Workbook(workbook)) => {
+            (Write::Values(range, body), Scratch::Workbook(workbook)) => {
                 workbook.enter(&mut user, Some(&range), body, &mut pending)?
             }
-            (Write::Rows(body), Content::Workbook(workbook)) => {
+            (Write::Rows(body), Scratch::Workbook(workbook)) => {
                 workbook.enter(&mut user, None, body, &mut pending)?
             }
-            (Write::Values(..) | Write::Rows(_), Content::Text(_)) => return Err(no_cells()),
+            (Write::Values(..) | Write::Rows(_), Scratch::Text(_)) => return Err(no_cells()),
         };
         Ok((answer, pending))
     }

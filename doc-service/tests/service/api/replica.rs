@@ -5,11 +5,12 @@ use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
 use super::events::{Events, create};
-use super::{put, read, values, write};
+use super::{etag, put, read, values, write};
 use crate::support::browser::Browser;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
 use crate::support::stage::{Stage, service_on};
+use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// Starts a service with the spreadsheet `shop`.
@@ -129,4 +130,21 @@ fn both_export_routes_return_the_same_bytes() {
     assert!(csv.body == "42\n" && csv.head.contains(r#"x-not-kept: {"sheets":1}"#), "{csv:?}");
     let html = read(service, "plan/content?as=html").body;
     assert!(html.contains("Plan</h1>") && html.contains(">42<"), "{html}");
+}
+
+#[tokio::test]
+async fn a_deletion_invalidates_the_etag() {
+    let stage = Stage::ours();
+    create(&stage.service, json!({ "kind": "text", "id": "plan" }));
+    let written = write(&stage.service, "plan/edits", &[], json!([{ "do": "append", "text": "not today" }]));
+    let mut ana = Ws::join(&stage.address(), "plan").await;
+    ana.delete_first(4).await;
+    super::wait::until("the deletion has arrived", || read(&stage.service, "plan/content").body == "today");
+    let stale = write(
+        &stage.service,
+        "plan/edits",
+        &[("if-match", etag(&written))],
+        json!([{ "do": "append", "text": "!" }]),
+    );
+    assert_eq!(stale.status, 412, "{stale:?}");
 }

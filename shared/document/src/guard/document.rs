@@ -43,7 +43,7 @@ pub struct Document {
 pub enum Applied {
     /// The update was applied, and perhaps others that waited for it.
     New,
-    /// All of its edits and deletions were known already.
+    /// It inserted nothing new. It may still have deleted something.
     Known,
     /// The update was applied, but some of its edits fit nowhere and count as deleted. These bytes are the
     /// same update with those edits deleted. No honest client sends such an update. Programs without this
