@@ -46,7 +46,7 @@ pub struct Service {
     pub catalog: Catalog,
     /// Versions and the trash. `None` without an object store.
     pub history: Option<Arc<History>>,
-    /// Decisions about rights.
+    /// Decisions about permissions.
     pub auth: Arc<Auth>,
     /// The identity provider, and places for those who wait for it.
     pub oidc: Option<(OidcSettings, Semaphore)>,
@@ -106,10 +106,10 @@ impl Service {
             idle_after: settings.idle_after,
         };
         let directory = Arc::new(Directory::new(context));
-        let auth = Arc::new(Auth::new(client.clone(), keys, settings.rights.allowed_origins.clone()));
+        let auth = Arc::new(Auth::new(client.clone(), keys, settings.auth.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
-            oidc: settings.rights.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
+            oidc: settings.auth.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
             finder: Finder::new(client.clone()),

@@ -110,8 +110,8 @@ pub async fn run_until(
     };
     let machine = node.as_ref().and_then(LocalNode::machine);
     let is_new = machine.is_some_and(|machine| machine.has_new_secret);
-    let mut new_secret = settings.rights.secret_file.clone().filter(|_| is_new);
-    let keys = Keys::open(&settings.rights, |path| new_secret = Some(path.to_owned())).await?;
+    let mut new_secret = settings.auth.secret_file.clone().filter(|_| is_new);
+    let keys = Keys::open(&settings.auth, |path| new_secret = Some(path.to_owned())).await?;
     let client = tokio::select! {
         biased;
         signal = &mut stop => return stopped_early(signal),

@@ -21,7 +21,7 @@ use shared::names::DocumentId;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
-use super::Rights;
+use super::Permissions;
 use super::claims::{Claims, Role, Scope};
 use super::gate::{Auth, Denied};
 
@@ -63,14 +63,14 @@ impl Authorization {
         &self.document
     }
 
-    /// The rights that the token gives.
+    /// The permissions that the token gives.
     pub fn claims(&self) -> &Claims {
         &self.claims
     }
 
-    /// The current rights.
-    pub fn rights(&self) -> Rights {
-        Rights { write: *self.role.borrow() >= Role::Write }
+    /// The current permissions.
+    pub fn permissions(&self) -> Permissions {
+        Permissions { write: *self.role.borrow() >= Role::Write }
     }
 
     /// The current right, as the client is told.
@@ -83,7 +83,7 @@ impl Authorization {
         self.role.subscribe()
     }
 
-    /// Keeps the rights up to date until there are none any more. Returns the reason.
+    /// Keeps the permissions up to date until there are none any more. Returns the reason.
     pub async fn ended(&self) -> Denied {
         let Claims { link, pass, expires, scope, .. } = &self.claims;
         if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, Scope::Workspace(_)) {

@@ -1,4 +1,4 @@
-//! The rights that a token gives: what it is for, the role, the person, and the end.
+//! The permissions that a token gives: what it is for, the role, the person, and the end.
 //!
 //! A token is a JWT. SECURITY.md has the table of its claims.
 //!
@@ -30,7 +30,7 @@ pub struct Identity {
     pub id: Option<String>,
 }
 
-/// The rights of one person.
+/// The permissions of one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claims {
     /// The documents.
@@ -88,13 +88,13 @@ pub enum BadToken {
 }
 
 impl Claims {
-    /// The rights of everybody where nobody needs a token.
+    /// The permissions of everybody where nobody needs a token.
     pub fn of_everybody() -> Claims {
         let (identity, expires, link, pass, from) = Default::default();
         Claims { scope: Scope::Everything, role: Role::Admin, identity, expires, link, pass, from }
     }
 
-    /// Returns these claims with the name and the rights that a member has now.
+    /// Returns these claims with the name and the permissions that a member has now.
     pub fn of_member(self, member: &Member) -> Claims {
         let workspace = Scope::Workspace(DEFAULT_WORKSPACE.to_owned());
         let identity = Some(Identity { name: Some(member.name.clone()), id: Some(member.id.clone()) });
@@ -154,13 +154,13 @@ impl Claims {
         Some(id.unwrap_or_else(|| Value::Object(self.raw_claims()).to_string()))
     }
 
-    /// The author of the edits that are made with these rights.
+    /// The author of the edits that are made with these permissions.
     pub fn author(&self) -> Author {
         let Identity { name, id } = self.identity.clone().unwrap_or_default();
         Author { id, link: self.link.clone(), name }
     }
 
-    /// The claims of a token with these rights.
+    /// The claims of a token with these permissions.
     pub fn raw_claims(&self) -> RawClaims {
         let mut raw_claims = RawClaims::new();
         let (name, value) = match &self.scope {

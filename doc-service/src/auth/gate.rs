@@ -1,4 +1,4 @@
-//! Every decision about rights: who may do what with which document.
+//! Every decision about permissions: who may do what with which document.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -24,10 +24,10 @@ use super::scope;
 use crate::runtime::announce;
 use crate::runtime::outbox::CloseReason;
 
-/// Longest wait until a change of rights is saved.
+/// Longest wait until a change of permissions is saved.
 const SAVED_DEADLINE: Duration = Duration::from_secs(4);
 
-/// Decides about rights.
+/// Decides about permissions.
 #[derive(Debug)]
 pub struct Auth {
     /// The pages that may use the service.
@@ -97,7 +97,7 @@ impl Auth {
         }
     }
 
-    /// Returns the rights of whoever sent this token from this address. If it names an unknown key, this
+    /// Returns the permissions of whoever sent this token from this address. If it names an unknown key, this
     /// waits until the published keys were read again.
     ///
     /// # Errors
@@ -126,7 +126,7 @@ impl Auth {
         entered
     }
 
-    /// Returns the rights that a member has now. Those of any other token never change.
+    /// Returns the permissions that a member has now. Those of any other token never change.
     async fn current(&self, claims: &Claims) -> Result<Claims, Denied> {
         let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
         match self.members.find(claims.member().unwrap_or_default(), pass).await? {
@@ -380,14 +380,14 @@ impl Auth {
         Ok(is_removed)
     }
 
-    /// Makes open connections check their rights: those of one document, or all.
+    /// Makes open connections check their permissions: those of one document, or all.
     pub fn links_changed(&self, document: Option<&DocumentId>) {
         // Without open connections, nobody needs to know.
         let _ = self.changes.send(document.cloned());
     }
 
-    /// Tells all services that rights have changed, in one document or in any. Returns when the change is
-    /// saved.
+    /// Tells all services that permissions have changed, in one document or in any. Returns when the change
+    /// is saved.
     pub async fn announce(&self, document: Option<&DocumentId>) {
         self.links_changed(document);
         announce::links(&self.client, document).await;
@@ -398,7 +398,7 @@ impl Auth {
     /// crash.
     pub async fn wait_saved(&self) {
         if let Err(error) = self.client.prove_saving(SAVED_DEADLINE).await {
-            tracing::warn!(%error, "a change of rights is not known to be saved");
+            tracing::warn!(%error, "a change of permissions is not known to be saved");
         }
     }
 }

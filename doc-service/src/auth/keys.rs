@@ -18,7 +18,7 @@ use super::claims::{BadToken, Claims, RawClaims};
 use super::jwks::{Jwks, JwksSettings};
 use super::public_key::PublicKey;
 use super::signature;
-use crate::config::RightsSettings;
+use crate::config::AuthSettings;
 
 /// The audience of tokens that name one.
 pub const AUDIENCE: &str = "rustidocs";
@@ -71,7 +71,7 @@ impl Keys {
     ///
     /// [`BadKey::File`] if a file cannot be read or made, [`BadKey::Short`] if the secret is too short,
     /// [`BadKey::Public`] if the public key cannot be used, [`BadKey::Jwks`] if no published key can.
-    pub async fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+    pub async fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
         if settings.secret_file.is_none() && settings.public_key.is_none() && settings.jwks.is_none() {
             return Ok(None);
         }
@@ -126,7 +126,7 @@ impl Keys {
         encode(&Header::new(Algorithm::HS256), &claims.raw_claims(), &secret.signs).ok()
     }
 
-    /// Checks a token, and returns the rights that it gives.
+    /// Checks a token, and returns the permissions that it gives.
     ///
     /// # Errors
     ///

@@ -13,7 +13,7 @@ use crate::auth::public_key::ED25519_DER;
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
 
 /// Reads keys. Only a JWKS would make that wait.
-fn open(settings: &RightsSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
+fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
     Keys::open(settings, made).now_or_never().unwrap()
 }
 
@@ -43,7 +43,7 @@ fn keys() -> (Keys, Ed25519KeyPair, String) {
     let pem = format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", STANDARD.encode(der));
     std::fs::write(&public, &pem).unwrap();
     let settings =
-        RightsSettings { secret_file: Some(secret), public_key: Some(public), ..RightsSettings::default() };
+        AuthSettings { secret_file: Some(secret), public_key: Some(public), ..AuthSettings::default() };
     let keys = open(&settings, |_| panic!("the secret exists")).unwrap().unwrap();
     (keys, pair, pem)
 }
@@ -109,7 +109,7 @@ fn a_missing_secret_is_made_once_and_only_its_owner_reads_it() {
     use std::os::unix::fs::PermissionsExt;
     let folder = TempFolder::new("secret");
     let path = folder.path().join("secret");
-    let settings = RightsSettings { secret_file: Some(path.clone()), ..RightsSettings::default() };
+    let settings = AuthSettings { secret_file: Some(path.clone()), ..AuthSettings::default() };
     let mut made = 0;
     let first = open(&settings, |_| made += 1).unwrap().unwrap();
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
@@ -126,8 +126,8 @@ fn keys_that_are_none_are_refused_with_their_file() {
     let folder = TempFolder::new("bad-keys");
     let path = folder.path().join("key");
     std::fs::write(&path, "short\n").unwrap();
-    let secret = RightsSettings { secret_file: Some(path.clone()), ..RightsSettings::default() };
-    let public = RightsSettings { public_key: Some(path), ..RightsSettings::default() };
+    let secret = AuthSettings { secret_file: Some(path.clone()), ..AuthSettings::default() };
+    let public = AuthSettings { public_key: Some(path), ..AuthSettings::default() };
     for (settings, words) in [(secret, "at least 32 bytes"), (public, "no public key")] {
         let refused = open(&settings, |_| {}).unwrap_err().to_string();
         assert!(refused.contains("/key: ") && refused.contains(words), "{refused}");

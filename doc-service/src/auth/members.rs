@@ -244,7 +244,7 @@ impl Account {
         (self.member.clone(), id, pass)
     }
 
-    /// Ends all rights of the member, for good.
+    /// Ends all permissions of the member, for good.
     pub fn remove(&mut self) {
         self.member.state = MemberState::Removed;
         self.passes.clear();

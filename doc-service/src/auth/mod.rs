@@ -1,4 +1,4 @@
-//! Rights of clients. This module makes every decision about them.
+//! Permissions of clients. This module makes every decision about them.
 //!
 //! On loopback and without keys, everybody on this machine may do everything, and only pages of other origins
 //! are kept out. With a key, every request needs a token.
@@ -6,7 +6,8 @@
 //! # Layout
 //!
 //! - [`gate`]: the decisions: who may do what with which document.
-//! - [`claims`]: the rights in a token. [`scope`]: its lists and prefixes of documents, and subdocuments.
+//! - [`claims`]: the permissions in a token. [`scope`]: its lists and prefixes of documents, and
+//!   subdocuments.
 //! - [`keys`]: reads and signs tokens; `signature` computes signatures. `public_key`: the keys of other
 //!   programs. [`jwks`]: the keys that they publish.
 //! - [`links`]: links to documents, in the cluster. [`authorization`]: the right of an open connection.
@@ -44,9 +45,9 @@ pub use gate::{Auth, Denied};
 pub use keys::{BadKey, Keys};
 pub use places::{Place, Places};
 
-/// Rights of one open connection for its document.
+/// Permissions of one open connection for its document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rights {
+pub struct Permissions {
     /// The client may send edits. Every client that may connect may read.
     pub write: bool,
 }

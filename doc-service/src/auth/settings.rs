@@ -1,4 +1,4 @@
-//! The part of the command line about rights: keys of tokens, and pages that may use the service.
+//! The part of the command line about permissions: keys of tokens, and pages that may use the service.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ pub const SECRET_FILE: &str = "secret";
 
 #[derive(Debug, Clone, Default, clap::Args)]
 #[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
-pub struct RightsFlags {
+pub struct AuthFlags {
     /// The secret that signs tokens, made at the first start if it is missing. It is needed where other
     /// machines reach the service. Default with --data, and without --public-key: DIR/secret
     #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
@@ -65,9 +65,9 @@ pub struct RightsFlags {
     pub allow_host: Vec<String>,
 }
 
-/// Settings about rights. Without a key, everybody who reaches the service may do everything.
+/// Settings about permissions. Without a key, everybody who reaches the service may do everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RightsSettings {
+pub struct AuthSettings {
     /// File with the secret that signs tokens. The service makes it if it is missing.
     pub secret_file: Option<PathBuf>,
     /// File with the public key of a program that signs tokens.
@@ -80,7 +80,7 @@ pub struct RightsSettings {
     pub allowed_origins: AllowedOrigins,
 }
 
-impl RightsSettings {
+impl AuthSettings {
     /// Checks the flags of a service that listens on this address. `data` is the folder of its documents. If
     /// people need tokens, and no key is named, the secret lies there.
     ///
@@ -89,10 +89,10 @@ impl RightsSettings {
     /// [`BadSettings`] if an allowed origin, a host or the address of the JWKS is malformed, or if people
     /// need tokens and there is neither a key nor a data folder.
     pub fn new(
-        flags: RightsFlags,
+        flags: AuthFlags,
         listen: SocketAddr,
         data: Option<&Path>,
-    ) -> Result<RightsSettings, BadSettings> {
+    ) -> Result<AuthSettings, BadSettings> {
         let bad = |name, value: &str, why: String| BadSettings { name, value: value.to_owned(), why };
         let (mut secret_file, public_key) =
             (flags.secret_file.map(PathBuf::from), flags.public_key.map(PathBuf::from));
@@ -161,7 +161,7 @@ impl RightsSettings {
             ));
         }
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
-        Ok(RightsSettings { secret_file, public_key, jwks, oidc, allowed_origins })
+        Ok(AuthSettings { secret_file, public_key, jwks, oidc, allowed_origins })
     }
 }
 
@@ -169,9 +169,9 @@ impl RightsSettings {
 mod tests {
     use super::*;
 
-    fn settings(listen: &str, secret_file: Option<&str>) -> Result<RightsSettings, BadSettings> {
-        let flags = RightsFlags { secret_file: secret_file.map(str::to_owned), ..RightsFlags::default() };
-        RightsSettings::new(flags, listen.parse().unwrap(), None)
+    fn settings(listen: &str, secret_file: Option<&str>) -> Result<AuthSettings, BadSettings> {
+        let flags = AuthFlags { secret_file: secret_file.map(str::to_owned), ..AuthFlags::default() };
+        AuthSettings::new(flags, listen.parse().unwrap(), None)
     }
 
     #[test]
@@ -190,12 +190,9 @@ mod tests {
     fn the_folder_of_the_documents_holds_the_secret_where_people_need_tokens() {
         let secret = |listen: &str, host: &[&str], public_key: Option<&str>| {
             let allow_host = host.iter().map(|host| (*host).to_owned()).collect();
-            let flags = RightsFlags {
-                allow_host,
-                public_key: public_key.map(str::to_owned),
-                ..RightsFlags::default()
-            };
-            RightsSettings::new(flags, listen.parse().unwrap(), Some(Path::new("d"))).unwrap().secret_file
+            let flags =
+                AuthFlags { allow_host, public_key: public_key.map(str::to_owned), ..AuthFlags::default() };
+            AuthSettings::new(flags, listen.parse().unwrap(), Some(Path::new("d"))).unwrap().secret_file
         };
         assert_eq!(secret("0.0.0.0:80", &[], None), Some("d/secret".into()));
         assert_eq!(secret("127.0.0.1:80", &["docs.example"], None), Some("d/secret".into()));
@@ -205,12 +202,12 @@ mod tests {
 
     #[test]
     fn origins_and_names_are_checked() {
-        let mut flags = RightsFlags {
+        let mut flags = AuthFlags {
             allow_origin: vec!["https://a.example/".into(), "http://localhost:5173".into()],
             allow_host: vec!["docs.example".into()],
-            ..RightsFlags::default()
+            ..AuthFlags::default()
         };
-        let new = |flags| RightsSettings::new(flags, ([127, 0, 0, 1], 0).into(), None);
+        let new = |flags| AuthSettings::new(flags, ([127, 0, 0, 1], 0).into(), None);
         let refused = new(flags.clone()).unwrap_err().to_string();
         assert!(refused.contains("docs.example") && refused.contains("--secret-file FILE"), "{refused}");
         flags.secret_file = Some("secret".into());

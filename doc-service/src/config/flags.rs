@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 use shared::names::DocumentId;
 use url::Url;
 
-use super::RightsFlags;
+use super::AuthFlags;
 use super::invitation::machine_name;
 use crate::auth::command::TokenFlags;
 use crate::store::history::store::StoreAddress;
@@ -52,7 +52,7 @@ pub struct Flags {
     pub log: String,
     /// Flags about rights.
     #[command(flatten)]
-    pub rights: RightsFlags,
+    pub auth: AuthFlags,
 }
 
 #[derive(Debug, Clone, clap::Args)]

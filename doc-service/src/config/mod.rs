@@ -5,6 +5,6 @@ mod flags;
 pub mod invitation;
 mod settings;
 
-pub use crate::auth::settings::{RightsFlags, RightsSettings, SECRET_FILE};
+pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
 pub use flags::{AdminTask, EndpointFlags, Flags, StorageFlags, Task};
 pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, Settings};

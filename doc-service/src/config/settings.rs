@@ -10,7 +10,7 @@ use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Duration;
 
 use super::invitation::Invitation;
-use super::{EndpointFlags, Flags, RightsSettings, StorageFlags};
+use super::{AuthSettings, EndpointFlags, Flags, StorageFlags};
 use crate::runtime::bad_settings::BadSettings;
 use crate::store::history::store::StoreAddress;
 
@@ -39,7 +39,7 @@ pub struct Settings {
     /// Log rules in the syntax of `tracing`.
     pub log: String,
     /// Keys of tokens, and pages that may use the service.
-    pub rights: RightsSettings,
+    pub auth: AuthSettings,
 }
 
 /// The flags that make a data folder one of several machines. A folder remembers them.
@@ -86,7 +86,7 @@ impl Settings {
         // The invitation is not repeated in the error: it may hold a key.
         let bad = |why: &str| BadSettings { name: "--join", value: String::new(), why: why.to_owned() };
         let invitation = flags.join.map(|text| text.parse().map_err(bad)).transpose()?;
-        let rights = RightsSettings::new(flags.rights, listen, data.as_deref())?;
+        let auth = AuthSettings::new(flags.auth, listen, data.as_deref())?;
         Ok(Settings {
             listen,
             tls,
@@ -98,7 +98,7 @@ impl Settings {
             idle_after: duration("--idle-after", &flags.idle_after, IDLE_AFTER)?,
             memory: memory(&flags.memory)?,
             log: flags.log,
-            rights,
+            auth,
         })
     }
 }

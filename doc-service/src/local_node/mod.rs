@@ -8,7 +8,7 @@
 //! # Layout
 //!
 //! - [`port`]: chooses the port, and finds it again. [`settings`]: `DIR/node.conf`, with the password.
-//! - [`folder`]: the rights to the folder, and the room on its disk.
+//! - [`folder`]: the permissions to the folder, and the room on its disk.
 //! - [`machine`]: the folder as one of several machines.
 //! - [`supervisor`]: starts the process, and starts it again when it has ended.
 

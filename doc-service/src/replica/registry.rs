@@ -22,7 +22,7 @@ use super::view::browsers::FromBrowser;
 use super::view::request::{Numbered, RequestError};
 use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
-use crate::auth::Rights;
+use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
@@ -76,7 +76,7 @@ impl Registry {
     pub async fn view(
         self: &Arc<Self>,
         id: &DocumentId,
-        rights: Rights,
+        permissions: Permissions,
         author: Author,
     ) -> Result<Viewer, CloseReason> {
         let found = self.service.catalog.find(id).await;
@@ -87,7 +87,7 @@ impl Registry {
                 return Err(CloseReason::BadAddress("there is no such document".into()));
             }
         };
-        let join = |reply| ToReplica::Browser(FromBrowser::Join(rights, author, reply));
+        let join = |reply| ToReplica::Browser(FromBrowser::Join(permissions, author, reply));
         let (id, view_outbox) = replica.request(join).await?;
         Ok(Viewer { id, replica, view_outbox })
     }
@@ -206,8 +206,8 @@ impl Viewer {
     }
 
     /// Changes the permissions of the browser.
-    pub async fn allow(&self, rights: Rights) {
-        self.send(FromBrowser::Allow(self.id, rights)).await;
+    pub async fn allow(&self, permissions: Permissions) {
+        self.send(FromBrowser::Allow(self.id, permissions)).await;
     }
 
     /// Leaves the spreadsheet. The last browser's permit is held for as long as the replica waits for it.

@@ -12,8 +12,8 @@ pub async fn publish(client: &Client, channel: &str, message: &Value) {
     }
 }
 
-/// Tells all services that rights have changed, in one document or in any, so that open connections check
-/// theirs.
+/// Tells all services that permissions have changed, in one document or in any, so that open connections
+/// check theirs.
 pub async fn links(client: &Client, document: Option<&DocumentId>) {
     publish(
         client,

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use doc_service::config::{RightsSettings, Settings};
+use doc_service::config::{AuthSettings, Settings};
 use doc_service::start;
 use rustidocs_runtime::client::{Address, ClientConfig};
 use tokio::time::sleep;
@@ -50,7 +50,7 @@ fn settings(world: &World) -> Settings {
         memory: 1 << 30,
         log: String::new(),
         // Everybody on the simulated network may do everything.
-        rights: RightsSettings::default(),
+        auth: AuthSettings::default(),
     }
 }
 

@@ -20,7 +20,7 @@ thread_local! {
 pub(crate) fn start() {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| {
         EnvFilter::new(
-            "cluster=debug,persistence=info,shared=info,doc_service=info,desktop_client=info,turmoil=info",
+            "cluster=debug,persistence=info,rustidocs_runtime=info,doc_service=info,desktop_client=info,turmoil=info",
         )
     });
     let subscriber = tracing_subscriber::fmt()

@@ -115,7 +115,7 @@ pub enum ControlMessage {
     },
     /// Another service deleted this document.
     Deleted(String),
-    /// Another service changed the rights in this document, or in any.
+    /// Another service changed the permissions in this document, or in any.
     Links(Option<String>),
     /// Another service added or removed a webhook.
     Webhooks,

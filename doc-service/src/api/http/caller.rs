@@ -1,5 +1,5 @@
-//! The rights of whoever sent a request, from `Authorization: Bearer TOKEN`. A browser has other ways to send
-//! a token, and they end in that header too.
+//! The permissions of whoever sent a request, from `Authorization: Bearer TOKEN`. A browser has other ways to
+//! send a token, and they end in that header too.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ pub(super) const SESSION_COOKIE: &str = "rustidocs_session";
 /// The subprotocol that a browser asks for beside `token.TOKEN`. So its token stands in no address.
 pub(super) const PROTOCOL: &str = "rustidocs";
 
-/// Rights of the sender. A handler with this argument answers only if the token is valid, or if nobody needs
-/// one. The connection is then no stranger any more.
+/// Permissions of the sender. A handler with this argument answers only if the token is valid, or if nobody
+/// needs one. The connection is then no stranger any more.
 #[derive(Debug)]
 pub struct Caller(pub Claims);
 

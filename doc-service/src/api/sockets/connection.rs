@@ -1,7 +1,7 @@
 //! State machine of one client connection: frames go in, outputs come out. It has no socket.
 //!
-//! It checks the size, form, rights and rate of everything that a client sends. A room therefore gets only
-//! valid requests, and the checks for one client take no time from others.
+//! It checks the size, form, permissions and rate of everything that a client sends. A room therefore gets
+//! only valid requests, and the checks for one client take no time from others.
 //!
 //! A refused edit closes the connection, because all later edits of the client build on it and would reach
 //! nobody. Other refused messages, such as awareness updates or unknown kinds, are only dropped. The client
@@ -16,7 +16,7 @@ use shared::protocol::{BadMessage, Message, StateVector};
 
 use super::identity;
 use super::rate::Rate;
-use crate::auth::{Identity, Rights};
+use crate::auth::{Identity, Permissions};
 use crate::room::{Edit, Question, Request, presence};
 use crate::runtime::outbox::CloseReason;
 
@@ -64,7 +64,7 @@ pub enum Output {
 /// State of one client's connection.
 #[derive(Debug)]
 pub struct Connection {
-    rights: Rights,
+    permissions: Permissions,
     /// The person, if a token proves it.
     identity: Option<Identity>,
     rate: Rate,
@@ -79,9 +79,9 @@ pub struct Connection {
 
 impl Connection {
     /// Makes the state of a client that has just connected.
-    pub fn new(rights: Rights, identity: Option<Identity>, now: Instant) -> Connection {
+    pub fn new(permissions: Permissions, identity: Option<Identity>, now: Instant) -> Connection {
         Connection {
-            rights,
+            permissions,
             identity,
             rate: Rate::new(now),
             asks_after: now,
@@ -92,9 +92,9 @@ impl Connection {
         }
     }
 
-    /// Changes the rights of the client, from the next frame on.
-    pub fn set_rights(&mut self, rights: Rights) {
-        self.rights = rights;
+    /// Changes the permissions of the client, from the next frame on.
+    pub fn set_rights(&mut self, permissions: Permissions) {
+        self.permissions = permissions;
     }
 
     /// Changes the person, as another token proves it.
@@ -163,7 +163,7 @@ impl Connection {
                 return Ok(Some(Output::Ask(Question::Missing(known))));
             }
             // A Yjs client repeats all deletions in every answer. That is no edit.
-            Ok(Message::SyncStep2(update)) if !self.rights.write => {
+            Ok(Message::SyncStep2(update)) if !self.permissions.write => {
                 let facts = validate(update).map_err(|bad| Refusal::client(&bad))?;
                 if facts.is_empty() {
                     return Ok(None);
@@ -182,7 +182,7 @@ impl Connection {
             Ok(Message::Update(update)) => match self.edit(update)? {
                 Some(edit) => Request::Edit(edit),
                 // Who may write is told the number of its saved edits, and an empty one counts too.
-                None if self.rights.write => Request::Edit(Edit::default()),
+                None if self.permissions.write => Request::Edit(Edit::default()),
                 None => return Ok(None),
             },
             Ok(Message::Awareness(update)) => {
@@ -220,7 +220,7 @@ impl Connection {
     }
 
     fn check_right(&self) -> Result<(), Refusal> {
-        if self.rights.write { Ok(()) } else { Err(Refusal::Client(CloseReason::ReadOnly)) }
+        if self.permissions.write { Ok(()) } else { Err(Refusal::Client(CloseReason::ReadOnly)) }
     }
 }
 
@@ -264,13 +264,13 @@ mod tests {
 
     use super::*;
 
-    const WRITER: Rights = Rights { write: true };
+    const WRITER: Permissions = Permissions { write: true };
 
-    fn outputs(rights: Rights, frame: &[u8]) -> Vec<Output> {
+    fn outputs(permissions: Permissions, frame: &[u8]) -> Vec<Output> {
         let now = Instant::now();
         let mut outputs = Vec::new();
         let frame = Bytes::copy_from_slice(frame);
-        Connection::new(rights, None, now).binary(&frame, now, &mut |output| outputs.push(output));
+        Connection::new(permissions, None, now).binary(&frame, now, &mut |output| outputs.push(output));
         outputs
     }
 
@@ -301,15 +301,15 @@ mod tests {
 
     #[test]
     fn an_update_about_nothing_goes_nowhere_and_a_reader_may_not_write() {
-        assert_eq!(outputs(Rights { write: false }, &Message::SyncStep2(&[0, 0]).encode()), []);
-        assert_eq!(outputs(Rights { write: false }, &Message::Update(&[0, 0]).encode()), []);
+        assert_eq!(outputs(Permissions { write: false }, &Message::SyncStep2(&[0, 0]).encode()), []);
+        assert_eq!(outputs(Permissions { write: false }, &Message::Update(&[0, 0]).encode()), []);
         // The room knows if an answer has something new.
         assert_eq!(
-            outputs(Rights { write: false }, &Message::SyncStep2(LETTER).encode()),
+            outputs(Permissions { write: false }, &Message::SyncStep2(LETTER).encode()),
             [Output::Ask(Question::Echo(LETTER.into()))]
         );
         assert_eq!(
-            outputs(Rights { write: false }, &Message::Update(LETTER).encode()),
+            outputs(Permissions { write: false }, &Message::Update(LETTER).encode()),
             [Output::Close(CloseReason::ReadOnly)]
         );
     }
@@ -382,7 +382,7 @@ mod tests {
             let cut = Output::Cut { update: update.clone(), is_answer };
             assert_eq!(outputs(WRITER, &message.encode()), [cut]);
         }
-        let refused = outputs(Rights { write: false }, &Message::Update(&update).encode());
+        let refused = outputs(Permissions { write: false }, &Message::Update(&update).encode());
         assert_eq!(refused, [Output::Close(CloseReason::ReadOnly)]);
     }
 

@@ -67,8 +67,8 @@ pub struct Incoming {
     waits: AtomicBool,
     /// Bytes received at which a WebSocket ends that has shown no right. `u64::MAX` for other connections.
     stranger_until: AtomicU64,
-    /// The rights that a WebSocket has shown, one for each document.
-    rights: Mutex<Vec<ShownRight>>,
+    /// The permissions that a WebSocket has shown, one for each document.
+    permissions: Mutex<Vec<ShownRight>>,
 }
 
 #[derive(Debug)]
@@ -93,9 +93,20 @@ pub(super) enum PermitState {
 impl Incoming {
     /// Makes the counts of a connection with this ticket. `places` are those for long messages.
     pub fn new(ticket: Ticket, places: Places, peer: IpAddr) -> Incoming {
-        let (behind, received, looked_at, waits, rights) = Default::default();
+        let (behind, received, looked_at, waits, permissions) = Default::default();
         let (handled, stranger_until) = (AtomicU64::new(NO_MESSAGES), AtomicU64::new(u64::MAX));
-        Incoming { ticket, peer, behind, places, received, handled, looked_at, waits, stranger_until, rights }
+        Incoming {
+            ticket,
+            peer,
+            behind,
+            places,
+            received,
+            handled,
+            looked_at,
+            waits,
+            stranger_until,
+            permissions,
+        }
     }
 
     /// Records the address that a proxy names for the current request.
@@ -141,9 +152,9 @@ impl Incoming {
     fn show(&self, right: ShownRight) -> Result<(), CloseReason> {
         self.ticket.admit(right.holder.clone())?;
         self.stranger_until.store(u64::MAX, Ordering::Relaxed);
-        let mut rights = self.rights.lock();
-        rights.retain(ShownRight::is_valid);
-        rights.push(right);
+        let mut permissions = self.permissions.lock();
+        permissions.retain(ShownRight::is_valid);
+        permissions.push(right);
         Ok(())
     }
 
@@ -197,7 +208,8 @@ impl Incoming {
             }
             return Poll::Ready(Ok(()));
         }
-        let writer = self.rights.lock().iter().find(|right| right.may_write()).map(|it| it.holder.clone());
+        let writer =
+            self.permissions.lock().iter().find(|right| right.may_write()).map(|it| it.holder.clone());
         let Some(holder) = writer else {
             *state = PermitState::None;
             return refuse(CloseReason::ReadOnly);

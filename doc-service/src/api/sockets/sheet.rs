@@ -14,7 +14,7 @@ use crate::api::sockets::incoming::Incoming;
 use crate::api::sockets::pulse::Pulse;
 use crate::api::sockets::rate::Rate;
 use crate::api::sockets::socket::{broken, hang_up};
-use crate::auth::{Authorization, Rights};
+use crate::auth::{Authorization, Permissions};
 use crate::replica::Replicas;
 use crate::replica::registry::Viewer;
 use crate::replica::view::request::{Numbered, Request, ViewRequest};
@@ -52,7 +52,7 @@ pub async fn serve(
     let joined = pulse
         .during(
             &mut sink,
-            pin!(replicas.registry.view(id, authorization.rights(), authorization.claims().author())),
+            pin!(replicas.registry.view(id, authorization.permissions(), authorization.claims().author())),
         )
         .await;
     let viewer = match joined {
@@ -90,9 +90,9 @@ async fn read(
     let mut ticks = interval(PING_EVERY / 4);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     incoming.handled();
-    let mut rights = authorization.rights();
+    let mut permissions = authorization.permissions();
     loop {
-        follow(viewer, authorization, &mut rights).await;
+        follow(viewer, authorization, &mut permissions).await;
         let message = tokio::select! {
             biased;
             message = stream.next() => message,
@@ -110,7 +110,7 @@ async fn read(
             Ok(Message::Text(text)) => match Numbered::parse(&text) {
                 Ok(asked) => {
                     // The right may have changed while the message was awaited.
-                    follow(viewer, authorization, &mut rights).await;
+                    follow(viewer, authorization, &mut permissions).await;
                     let took = viewer.ask(named(asked, authorization)).await;
                     if took >= COSTLY {
                         // The others get most of the sheet's time.
@@ -138,11 +138,11 @@ async fn read(
     }
 }
 
-/// Tells the sheet if the rights of the browser have changed.
-async fn follow(viewer: &Viewer, authorization: &Authorization, rights: &mut Rights) {
-    if *rights != authorization.rights() {
-        *rights = authorization.rights();
-        viewer.allow(*rights).await;
+/// Tells the sheet if the permissions of the browser have changed.
+async fn follow(viewer: &Viewer, authorization: &Authorization, permissions: &mut Permissions) {
+    if *permissions != authorization.permissions() {
+        *permissions = authorization.permissions();
+        viewer.allow(*permissions).await;
     }
 }
 

@@ -191,7 +191,7 @@ async fn read(
     authorization: &Authorization,
 ) -> Option<CloseReason> {
     let identity = authorization.claims().identity.clone();
-    let mut connection = Connection::new(authorization.rights(), identity, Instant::now());
+    let mut connection = Connection::new(authorization.permissions(), identity, Instant::now());
     let mut ticks = service.beat.interval(TICK_EVERY);
     let mut outputs = Vec::new();
     // Holds the last long frame until the next read has begun. Otherwise the WebSocket would reuse its buffer
@@ -206,7 +206,7 @@ async fn read(
                 Some(Err(error)) => return broken(error, LONG_MESSAGE_BYTES_MAX),
                 Some(Ok(frame)) => {
                     let now = Instant::now();
-                    connection.set_rights(authorization.rights());
+                    connection.set_rights(authorization.permissions());
                     match frame {
                         Message::Binary(frame) => {
                             service.metrics.received_bytes_total.inc_by(frame.len() as u64);

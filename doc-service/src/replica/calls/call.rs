@@ -168,7 +168,7 @@ pub struct ProblemDetails {
 }
 
 impl Call {
-    /// Makes an unconditional call of somebody with these rights.
+    /// Makes an unconditional call of somebody with these permissions.
     ///
     /// # Errors
     ///

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, oneshot};
 use super::request::{Numbered, RequestError};
 use super::session::{SheetClientId, SheetSession};
 use super::view_outbox::ViewOutbox;
-use crate::auth::Rights;
+use crate::auth::Permissions;
 use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::CloseReason;
 
@@ -26,10 +26,10 @@ const RENDER_BUDGET: Duration = Duration::from_millis(20);
 /// A message from the connection of a browser.
 #[derive(Debug)]
 pub(crate) enum FromBrowser {
-    Join(Rights, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
+    Join(Permissions, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// The reply is the time that the request took.
     Request(SheetClientId, Box<Numbered>, oneshot::Sender<Duration>),
-    Allow(SheetClientId, Rights),
+    Allow(SheetClientId, Permissions),
     Invalid(SheetClientId, RequestError),
     Leave(SheetClientId, QuotaPermit),
 }
@@ -59,9 +59,9 @@ struct PendingRequest {
 impl Browsers {
     pub(crate) fn receive(&mut self, session: &mut SheetSession, message: FromBrowser) {
         match message {
-            FromBrowser::Join(rights, author, reply) => {
+            FromBrowser::Join(permissions, author, reply) => {
                 let view_outbox = ViewOutbox::new(self.drained.clone());
-                let joined = session.join(view_outbox.clone(), rights, author);
+                let joined = session.join(view_outbox.clone(), permissions, author);
                 match reply.send(joined.map(|id| (id, view_outbox))) {
                     // The browser left while it was waiting.
                     Err(Ok((id, _))) => session.leave(id),
@@ -78,7 +78,7 @@ impl Browsers {
                     since: Instant::now(),
                 });
             }
-            FromBrowser::Allow(client, rights) => session.allow(client, rights),
+            FromBrowser::Allow(client, permissions) => session.allow(client, permissions),
             FromBrowser::Invalid(client, error) => session.conclude(client, 0, Err(error)),
             FromBrowser::Leave(client, permit) => {
                 session.leave(client);

@@ -1,4 +1,4 @@
-//! Removes what was deleted for ever from the files of the nodes, and remembers rights that have ended.
+//! Removes what was deleted for ever from the files of the nodes, and remembers permissions that have ended.
 //!
 //! The log of a node has the old values of a deleted key until it is rewritten. An object in `erase/` asks
 //! for that, so a crash does not make the service forget it.

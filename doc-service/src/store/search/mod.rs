@@ -1,4 +1,4 @@
-//! The list of documents as one person sees it: by their rights, folders, stars, and the words that they
+//! The list of documents as one person sees it: by their permissions, folders, stars, and the words that they
 //! search.
 //!
 //! What a service keeps in memory only chooses candidates. Each document in an answer is read from the

@@ -1,5 +1,5 @@
 //! `/documents/{id}/excerpts/{range}` and `…/charts`: what a text shows of a workbook. Each reader of the
-//! text asks with their own rights.
+//! text asks with their own permissions.
 
 use axum::extract::Query;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};

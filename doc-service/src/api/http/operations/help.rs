@@ -67,7 +67,7 @@ Go back (a slash in ID is %2F here too; docs/VERSIONS.md):
   POST   /trash/ID/restore
   DELETE /trash/ID                                    for ever, with all its versions
 
-Rights, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for WebSockets and events):
+Permissions, where this service asks for tokens (Authorization: Bearer TOKEN, or ?token=TOKEN for WebSockets and events):
   GET    /access?document=ID                          what you may do: read, comment, write or admin
   GET    /links/ID                                    the links to a document
   POST   /links/ID                                    a new one: {\"role\": \"read\", \"name\": \"Ben\", \"expires\": \"7d\"}

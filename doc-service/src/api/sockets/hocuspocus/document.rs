@@ -167,7 +167,7 @@ impl Document {
             // The client does not ask for the content.
             member.ask(Question::Missing(StateVector::new())).await;
         }
-        let mut connection = Connection::new(authorization.rights(), None, Instant::now());
+        let mut connection = Connection::new(authorization.permissions(), None, Instant::now());
         let mut writing = pin!(write(
             self.key.clone(),
             outbox.clone(),
@@ -220,10 +220,10 @@ impl Document {
             if let Some(token) = message::token(&message) {
                 return Ok(token.to_owned());
             }
-            let rights = authorization.rights();
+            let permissions = authorization.permissions();
             if let Some(payload) = message::stateless(&message) {
                 // Applications act on these messages, and cannot see who sent them. So a reader sends none.
-                if rights.write {
+                if permissions.write {
                     self.broadcast(payload, member).await?;
                 }
                 continue;
@@ -238,15 +238,15 @@ impl Document {
                 }
                 Ok(protocol::Message::SyncStep2(_)) => {
                     is_synced = std::mem::take(&mut self.is_syncing);
-                    if !is_synced && !rights.write {
+                    if !is_synced && !permissions.write {
                         continue;
                     }
                 }
                 _ => {}
             }
-            connection.set_rights(rights);
+            connection.set_rights(permissions);
             connection.binary(&message, Instant::now(), &mut |output| outputs.push(output));
-            if is_synced && rights.write {
+            if is_synced && permissions.write {
                 // When this empty edit is saved, everything in the answer is saved too.
                 outputs.push(Output::Room(Request::Edit(Edit::default())));
             } else if is_synced && outputs.is_empty() {

@@ -30,7 +30,7 @@ use super::connection::{Connection, Output, TICK_EVERY};
 use super::incoming::Incoming;
 use super::rate::Rate;
 use super::socket::{broken, hang_up};
-use crate::auth::Rights;
+use crate::auth::Permissions;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
@@ -100,7 +100,7 @@ impl Client {
     async fn read(&mut self, stream: &mut SplitStream<WebSocket>) -> Option<CloseReason> {
         let now = Instant::now();
         // It knows the time limits of a WebSocket.
-        let mut connection = Connection::new(Rights { write: false }, None, now);
+        let mut connection = Connection::new(Permissions { write: false }, None, now);
         let mut rate = Rate::new(now);
         let mut ticks = self.service.beat.interval(TICK_EVERY);
         // Holds the last long frame until the next read has begun, as for a client of y-websocket.

@@ -26,7 +26,7 @@ use super::request::{Numbered, Request, RequestError};
 use super::summary::Summaries;
 use super::view_outbox::ViewOutbox;
 use super::view_update::ShownNotice;
-use crate::auth::Rights;
+use crate::auth::Permissions;
 use crate::replica::presence::People;
 use crate::runtime::outbox::CloseReason;
 use crate::store::export::WorkbookState;
@@ -129,7 +129,7 @@ impl SheetSession {
     pub fn join(
         &mut self,
         view_outbox: ViewOutbox,
-        rights: Rights,
+        permissions: Permissions,
         author: Author,
     ) -> Result<SheetClientId, CloseReason> {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
@@ -144,7 +144,7 @@ impl SheetSession {
         let person = Person::new("", None);
         let user = User {
             id: AuthorId(id.0),
-            role: role(rights),
+            role: role(permissions),
             bounds: Bounds::Shared,
             ..User::writer(&person.name)
         };
@@ -154,11 +154,11 @@ impl SheetSession {
         Ok(id)
     }
 
-    /// Changes the rights of a browser.
-    pub fn allow(&mut self, id: SheetClientId, rights: Rights) {
+    /// Changes the permissions of a browser.
+    pub fn allow(&mut self, id: SheetClientId, permissions: Permissions) {
         if let Some(client) = self.clients.get_mut(&id) {
-            client.user.role = role(rights);
-            if !rights.write {
+            client.user.role = role(permissions);
+            if !permissions.write {
                 client.user.clipboard = None;
             }
         }
@@ -450,8 +450,8 @@ impl SheetSession {
     }
 }
 
-fn role(rights: Rights) -> Role {
-    if rights.write { Role::Write } else { Role::Read }
+fn role(permissions: Permissions) -> Role {
+    if permissions.write { Role::Write } else { Role::Read }
 }
 
 #[cfg(test)]
@@ -467,7 +467,7 @@ mod tests {
     fn who_looks_elsewhere_all_the_time_gets_the_latest_view_after_a_pause() {
         let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, Arc::default());
         let view_outbox = ViewOutbox::new(Arc::default());
-        let id = session.join(view_outbox.clone(), Rights { write: true }, Author::default()).unwrap();
+        let id = session.join(view_outbox.clone(), Permissions { write: true }, Author::default()).unwrap();
         let (now, took) = (Instant::now(), Duration::from_millis(20));
         let next = || match view_outbox.next().now_or_never() {
             Some(Next::Update(view_update)) => serde_json::from_str::<Value>(&view_update).unwrap(),
