@@ -50,7 +50,7 @@ pub struct Flags {
     /// One of error, warn, info, debug and trace, or rules such as `info,doc_service::room::save=debug`
     #[arg(long, env = "RUSTIDOCS_LOG", value_name = "LEVELS", default_value = "info")]
     pub log: String,
-    /// Flags about rights.
+    /// Flags for authentication.
     #[command(flatten)]
     pub auth: AuthFlags,
 }

@@ -3,10 +3,22 @@
 use std::io;
 use std::thread;
 
+use futures_util::FutureExt;
 use tokio::runtime::Builder;
 
 pub use tokio::runtime::Handle;
-pub use tokio::task::{JoinError, JoinHandle, JoinSet, spawn, spawn_blocking, yield_now};
+pub use tokio::task::{JoinError, JoinHandle, JoinSet, yield_now};
+
+/// Starts a task. The future is boxed so that tokio's task code is compiled once per output type, not once
+/// per call site.
+pub fn spawn<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
+    tokio::spawn(future.boxed())
+}
+
+/// Runs blocking work on another thread. It is boxed for the same reason as in [`spawn`].
+pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+    tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
+}
 
 /// A machine on which a future can run. There is only one.
 #[derive(Debug, Clone)]

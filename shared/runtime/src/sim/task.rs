@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::task::AbortHandle;
 
@@ -17,7 +18,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    tokio::spawn(Host::current().unwrap_or_default().run(future))
+    tokio::spawn(Host::current().unwrap_or_default().run(future.boxed()))
 }
 
 /// A machine on which a future can run.
