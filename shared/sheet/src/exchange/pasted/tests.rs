@@ -15,7 +15,7 @@ fn text(text: &str) -> Typed {
 }
 
 /// Clipboard content of LibreOffice 7.4.7.
-const LIBREOFFICE: &str = include_str!("../../pasted/libreoffice.html");
+const LIBREOFFICE: &str = include_str!("libreoffice.html");
 
 #[test]
 fn cells_of_libreoffice_come_with_their_exact_values_and_formats() {
