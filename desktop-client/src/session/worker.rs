@@ -142,6 +142,15 @@ impl Worker {
         }
     }
 
+    fn lister(&self) -> Lister {
+        let RoomContext { directory, mailbox, .. } = &self.context;
+        Lister {
+            directory: directory.clone(),
+            mailbox: mailbox.clone(),
+            is_current: self.is_list_current.clone(),
+        }
+    }
+
     fn watch(&self, topic: Topic, changed: mpsc::Sender<()>) {
         task::spawn(watch(self.context.server.clone(), topic, changed));
     }
@@ -151,28 +160,25 @@ impl Worker {
         if self.listing.as_ref().is_none_or(JoinHandle::is_finished)
             && !self.is_list_current.swap(true, Ordering::Relaxed)
         {
-            let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+            let lister = self.lister();
             // A view is kept new too. A search is not, because it costs more.
             let view =
                 Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
-            let is_current = self.is_list_current.clone();
-            self.listing = Some(task::spawn(async move {
-                is_current.fetch_and(list(&directory, &mailbox, view).await, Ordering::Relaxed);
-            }));
+            self.listing = Some(task::spawn(async move { lister.list(view).await }));
         }
     }
 
     fn search(&mut self, wanted: Wanted) {
         self.search.clone_from(&wanted);
-        let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
-        let searching = task::spawn(async move { search(&directory, &mailbox, wanted).await });
+        let lister = self.lister();
+        let searching = task::spawn(async move { lister.search(wanted).await });
         if let Some(earlier) = self.searching.replace(searching) {
             earlier.abort();
         }
     }
 
     fn request(&self, request: DirectoryRequest) {
-        let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+        let lister = self.lister();
         // The room gets the news directly: on the cluster itself there may be no service that tells it.
         let deleted = match &request {
             DirectoryRequest::Delete(id) => self.rooms.get(id).map(|room| room.commands.clone()),
@@ -180,23 +186,24 @@ impl Worker {
         };
         let wanted = self.search.clone();
         task::spawn(async move {
-            match execute(&directory, &mailbox, request, deleted).await {
+            let mailbox = &lister.mailbox;
+            match execute(&lister.directory, mailbox, request, deleted).await {
                 Ok(()) => {}
                 Err(DirectoryError::Unreachable) => return mailbox.notify(Notice::new(tr(NEEDS_CONNECTION))),
                 Err(error) => return mailbox.notify(Notice::new(error.to_string())),
             }
-            list(&directory, &mailbox, wanted).await;
+            lister.list(wanted).await;
         });
     }
 
     fn call(&self, Call { method, path, body, answer }: Call) {
-        let (directory, mailbox) = (Arc::clone(&self.context.directory), self.context.mailbox.clone());
+        let lister = self.lister();
         let wanted = self.search.clone();
         task::spawn(async move {
             let is_change = !method.is_safe();
-            let _ = answer.send(directory.call(method, &path, body).await);
+            let _ = answer.send(lister.directory.call(method, &path, body).await);
             if is_change {
-                list(&directory, &mailbox, wanted).await;
+                lister.list(wanted).await;
             }
         });
     }
@@ -216,19 +223,28 @@ impl Worker {
     }
 }
 
-/// Returns whether the list could be read.
-async fn list(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) -> bool {
-    let listed = directory.list(&Wanted::default()).await;
-    let is_read = listed.is_ok();
-    mailbox.post(|batch| batch.directory = Some(listed));
-    search(directory, mailbox, wanted).await;
-    is_read
+/// Reads lists for the window.
+struct Lister {
+    directory: Arc<Directory>,
+    mailbox: Mailbox,
+    /// Cleared after a failure, so that the read is retried.
+    is_current: Arc<AtomicBool>,
 }
 
-async fn search(directory: &Directory, mailbox: &Mailbox, wanted: Wanted) {
-    if wanted != Wanted::default() {
-        let found = directory.list(&wanted).await;
-        mailbox.post(|batch| batch.found = Some((wanted, found)));
+impl Lister {
+    async fn list(&self, wanted: Wanted) {
+        let listed = self.directory.list(&Wanted::default()).await;
+        self.is_current.fetch_and(listed.is_ok(), Ordering::Relaxed);
+        self.mailbox.post(|batch| batch.directory = Some(listed));
+        self.search(wanted).await;
+    }
+
+    async fn search(&self, wanted: Wanted) {
+        if wanted != Wanted::default() {
+            let found = self.directory.list(&wanted).await;
+            self.is_current.fetch_and(found.is_ok(), Ordering::Relaxed);
+            self.mailbox.post(|batch| batch.found = Some((wanted, found)));
+        }
     }
 }
 
