@@ -55,7 +55,7 @@ pub(super) struct RoomConnection {
 }
 
 /// A message from the room.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) enum RoomEvent {
     /// An edit with its encoded author, which is empty if unknown.
     Edit {

@@ -5,6 +5,7 @@ use std::future::pending;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use rustidocs_document::DocumentOptions;
 use rustidocs_document::people::Author;
 use rustidocs_document::text::Delta;
@@ -104,7 +105,7 @@ struct Actor {
     content: Content,
     memory: ReplicaMemory,
     membership: Membership,
-    /// False from losing the room until it has sent the missed edits.
+    /// False from losing the room until it has sent the missed edits and saved the offline ones.
     is_current: bool,
     /// Messages that do not fit into the queue to the room yet.
     outgoing: VecDeque<Outgoing>,
@@ -137,7 +138,8 @@ enum Wake {
     Lost(CloseReason),
     FeedFailed(CloseReason),
     Computed,
-    Messages(Vec<ToReplica>),
+    /// Messages, with everything that the room sent before them, so that reads see those edits.
+    Messages(Vec<ToReplica>, Result<Vec<RoomEvent>, CloseReason>),
     Tick,
     /// A browser, the feed or the room is ready for more.
     Ready,
@@ -197,22 +199,29 @@ impl Actor {
                 None => pending().await,
             }
         };
-        // The room comes before the inbox, so a read sees every edit that was relayed before it.
+        // The room comes late, so that a flood of edits starves nothing. The inbox drains it too.
         tokio::select! {
             biased;
             sent = feed => sent.map_or_else(Wake::FeedFailed, |()| Wake::Ready),
-            wake = room => wake.unwrap_or_else(Wake::Lost),
             () = sleep_until(self.ticked_at + if is_active { TICK } else { QUIET_TICK }) => Wake::Tick,
             () = self.computed.notified() => Wake::Computed,
-            1.. = inbox.recv_many(&mut messages, BATCH_MESSAGES), if !is_congested => Wake::Messages(messages),
+            1.. = inbox.recv_many(&mut messages, BATCH_MESSAGES), if !is_congested => {
+                Wake::Messages(messages, self.drain_room())
+            }
+            wake = room => wake.unwrap_or_else(Wake::Lost),
             () = self.browsers.drained.notified() => Wake::Ready,
         }
+    }
+
+    fn drain_room(&self) -> Result<Vec<RoomEvent>, CloseReason> {
+        let Membership::Joined { connection, .. } = &self.membership else { return Ok(Vec::new()) };
+        connection.receive().now_or_never().unwrap_or(Ok(Vec::new()))
     }
 
     /// Returns the weight of the document if handling `wake` may read all of it, and otherwise 0.
     fn weight_of(&self, wake: &Wake) -> usize {
         let reads_all = match wake {
-            Wake::Messages(messages) => messages.iter().any(|it| matches!(it, ToReplica::Job(..))),
+            Wake::Messages(messages, _) => messages.iter().any(|it| matches!(it, ToReplica::Job(..))),
             Wake::Room(_) => self.feed.is_some() || !self.jobs.is_empty(),
             Wake::Tick => self.memory.is_outdated(),
             _ => false,
@@ -230,7 +239,11 @@ impl Actor {
             Wake::Lost(reason) => self.rejoin(reason)?,
             Wake::FeedFailed(reason) => self.feed.take().into_iter().for_each(|feed| feed.close(&reason)),
             Wake::Computed => self.content.sheet().into_iter().for_each(|session| session.computed()),
-            Wake::Messages(messages) => messages.into_iter().try_for_each(|message| self.accept(message))?,
+            Wake::Messages(messages, events) => {
+                self.receive(events.clone().unwrap_or_default())?;
+                messages.into_iter().try_for_each(|message| self.accept(message))?;
+                events.map(drop).or_else(|reason| self.rejoin(reason))?;
+            }
             Wake::Tick => self.tick(),
             Wake::Ready => {}
         }
@@ -290,6 +303,9 @@ impl Actor {
             && self.content.document().waiting().next().is_none()
             && let Some((job, reply)) = self.jobs.pop_front()
         {
+            if self.content.sheet().is_some_and(|session| session.refresh_clock(Instant::now())) {
+                self.notify_followers(None, Vec::new())?;
+            }
             let mut result = Ok(());
             match job {
                 Job::Inspect(read) => read(&mut self.content),
@@ -319,10 +335,7 @@ impl Actor {
         for event in events {
             match (event, self.content.sheet()) {
                 (RoomEvent::Edit { update, author }, _) => edits.push((update, author)),
-                (RoomEvent::Missed(update), _) => {
-                    edits.push((update, Bytes::new()));
-                    self.is_current = true;
-                }
+                (RoomEvent::Missed(update), _) => edits.push((update, Bytes::new())),
                 // Only browsers edit a replica, and only they have an awareness state.
                 (_, None) => {}
                 (RoomEvent::SyncRequest(known), _) => {
@@ -336,6 +349,7 @@ impl Actor {
                         && count > 0
                     {
                         session.saved_through(before + count);
+                        self.is_current = true;
                     }
                 }
             }
@@ -414,7 +428,7 @@ impl Actor {
         self.memory.refresh(self.content.document());
         let (is_joined, now_ms) = (self.is_joined(), self.now_ms());
         let Some(session) = self.content.sheet() else { return };
-        session.tick();
+        session.tick(self.ticked_at);
         session.set_online(is_joined);
         if is_joined && let Some(update) = session.people.announcement(now_ms) {
             self.outgoing.push_back(Outgoing::Request(Request::Presence(update.into())));

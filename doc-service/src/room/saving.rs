@@ -116,11 +116,12 @@ impl Actor {
         self.saving.has_saved_last = false;
         self.room.unlogged().begin_save();
         let doubts_log = std::mem::take(&mut self.saving.doubts_log);
+        let has_clients = !is_last && !self.room.participants().is_empty();
         let (room, asks) = mpsc::channel(1);
         let mut job = Job {
             client: self.context.client.clone(),
             catalog: self.context.catalog.clone(),
-            live_workbooks: self.context.live_workbooks.clone(),
+            live_workbooks: has_clients.then(|| self.context.live_workbooks.clone()),
             history: self.context.history.clone(),
             memory: self.context.memory.clone(),
             id: self.id.clone(),

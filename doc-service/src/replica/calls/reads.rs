@@ -23,7 +23,7 @@ use super::workbook::{name, place};
 use super::{Answer, Problem, anchors, excerpts};
 use crate::auth::Claims;
 use crate::replica::content::Content;
-use crate::replica::registry::{Registry, Replica};
+use crate::replica::registry::Replica;
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::export::WorkbookState;
@@ -57,20 +57,15 @@ pub fn choose_format(kind: Kind, acceptable: &[Format], sheet: Option<&str>) -> 
 ///
 /// The document does not exist, cannot be loaded right now, or does not have this format.
 pub async fn download(
-    registry: &Registry,
+    service: &Service,
     claims: &Claims,
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
 ) -> Result<Body, Problem> {
-    let (service, holder) = (&registry.service, claims.holder());
-    if let Some(replica) = registry.get(id) {
-        let (options, read) =
-            (CallOptions { holder, ..CallOptions::default() }, Read::Content(vec![format], sheet));
-        return Ok(from_replica(service, &replica, &options, read).await?.0.body);
-    }
-    let permit =
-        if format == Format::Text { &service.text_exports } else { &service.exports }.take(holder).await?;
+    let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
+        .take(claims.holder())
+        .await?;
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
         let _permit = permit;

@@ -48,8 +48,8 @@ pub struct Job {
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
-    /// The source of formula values.
-    pub live_workbooks: Arc<LiveWorkbooks>,
+    /// The source of formula values. `None` if the room has no clients, because a replica would keep it open.
+    pub live_workbooks: Option<Arc<LiveWorkbooks>>,
     /// The history, if the service has an object store.
     pub history: Option<Arc<History>>,
     /// The memory for copies of the document.
@@ -363,8 +363,7 @@ impl Job {
     async fn csv(&self, captured: Workbook) -> Result<Result<String, ExportError>, task::JoinError> {
         let (needs_values, captured) =
             task::spawn_blocking(move || (has_formulas(&captured), captured)).await?;
-        // A replica would keep a closing room open.
-        let live = if needs_values && !self.is_last {
+        let live = if needs_values {
             timeout(REPLICA_DEADLINE, self.replica_state()).await.ok().flatten()
         } else {
             None
@@ -375,7 +374,7 @@ impl Job {
     async fn replica_state(&self) -> Option<WorkbookState> {
         for pause_ms in REPLICA_PAUSES_MS {
             sleep(Duration::from_millis(pause_ms)).await;
-            let (revision, state) = self.live_workbooks.state(&self.id).await?;
+            let (revision, state) = self.live_workbooks.as_ref()?.state(&self.id).await?;
             if revision == self.ask(Ask::Revision).await.ok()?? {
                 return Some(state);
             }

@@ -114,7 +114,7 @@ fn both_export_routes_return_the_same_bytes() {
             .unwrap();
         output.status.success().then_some(output.stdout)
     };
-    // The second service has no replicas, so it reads from the cluster.
+    // The second service has no open documents, so it reads from the cluster.
     let other = service_on(&stage.cluster, &[]);
     for (id, kind) in [("shop", "sheet"), ("plan", "text"), ("rich", "text")] {
         for format in Format::ALL {

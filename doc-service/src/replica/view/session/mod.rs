@@ -14,7 +14,9 @@ use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Bounds, Refusal, User};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustidocs_sheet::document::changes::REORDERED;
-use rustidocs_sheet::{AuthorId, CellKey, Change, EditError, InputContext, Position, SheetDocument, SheetId};
+use rustidocs_sheet::{
+    AuthorId, Cell, CellKey, Change, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
+};
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
 use tokio::sync::Notify;
@@ -45,12 +47,17 @@ const FRAME_COSTLY: Duration = Duration::from_millis(1);
 /// Length of the pause after it, in times of the message.
 const FRAME_PAUSE_FACTOR: u32 = 4;
 
+/// Maximum age of `NOW()` and `TODAY()` in API reads.
+const CLOCK_AGE_MAX: Duration = Duration::from_secs(60);
+
 /// One sheet document and its browsers.
 pub struct SheetSession {
     document: SheetDocument,
     /// Started when values are first needed.
     evaluator: Option<EvaluatorClient>,
     on_values: Arc<Notify>,
+    /// The evaluator's generation, and when it was first seen.
+    calculated: Option<(u64, Instant)>,
     values: Arc<Values>,
     /// Number of rows and columns with content, for each sheet for which it is known.
     used: BTreeMap<SheetId, Position>,
@@ -80,6 +87,7 @@ impl SheetSession {
         SheetSession {
             document,
             evaluator: None,
+            calculated: None,
             on_values,
             values: Arc::default(),
             used: BTreeMap::new(),
@@ -216,8 +224,26 @@ impl SheetSession {
     }
 
     /// Records that some time has passed, so that large selections are summed up again.
-    pub fn tick(&mut self) {
+    pub fn tick(&mut self, now: Instant) {
         self.summaries.tick();
+        self.calculated_at(now);
+    }
+
+    /// Recalculates a workbook whose `NOW()` or `TODAY()` is out of date, because a replica can stay open for
+    /// days without an edit. Returns whether it did.
+    pub fn refresh_clock(&mut self, now: Instant) -> bool {
+        if now - self.calculated_at(now) < CLOCK_AGE_MAX {
+            return false;
+        }
+        self.calculated = None;
+        let workbook = self.document.workbook();
+        self.evaluator.as_mut().filter(|_| reads_clock(workbook)).map(|it| it.load(workbook)).is_some()
+    }
+
+    fn calculated_at(&mut self, now: Instant) -> Instant {
+        let generation = self.generation();
+        self.calculated.take_if(|(seen, _)| *seen != generation);
+        self.calculated.get_or_insert((generation, now)).1
     }
 
     /// Records if the room can be reached.
@@ -450,6 +476,17 @@ impl SheetSession {
     }
 }
 
+/// Returns whether any formula may depend on the current time.
+fn reads_clock(workbook: &Workbook) -> bool {
+    let is_timed = |formula: &str| {
+        let formula = formula.to_ascii_uppercase();
+        formula.contains("NOW") || formula.contains("TODAY")
+    };
+    let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
+    cells.any(|(_, cell)| matches!(cell, Cell::Formula(formula) if is_timed(formula)))
+        || workbook.stored_names().any(|(_, formula)| is_timed(formula))
+}
+
 fn role(permissions: Permissions) -> Role {
     if permissions.write { Role::Write } else { Role::Read }
 }
@@ -462,6 +499,19 @@ mod tests {
     use super::super::request::ViewRequest;
     use super::super::view_outbox::Next;
     use super::*;
+
+    #[test]
+    fn only_workbooks_that_read_the_clock_are_recalculated_as_they_age() {
+        for (formula, is_timed) in [("=today()+1", true), ("=1+1", false)] {
+            let mut document = SheetDocument::new(7).unwrap();
+            document.type_into("s0", Position::default(), formula).unwrap();
+            let (mut session, now) = (SheetSession::new(document, 0, Arc::default()), Instant::now());
+            session.start_evaluator();
+            let refreshed = [0, 59, 60, 61].map(|age| session.refresh_clock(now + Duration::from_secs(age)));
+            assert_eq!(refreshed, [false, false, is_timed, false], "{formula}");
+            assert_eq!(session.generation(), 1 + u64::from(is_timed));
+        }
+    }
 
     #[test]
     fn who_looks_elsewhere_all_the_time_gets_the_latest_view_after_a_pause() {
