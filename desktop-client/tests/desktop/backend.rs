@@ -58,8 +58,8 @@ impl Backend {
 
     /// Waits until the CSV export of a spreadsheet contains `text`, and returns the response.
     #[track_caller]
-    pub(crate) fn wait_csv(&self, document: &str, text: &str) -> String {
-        let path = format!("/documents/{document}?format=csv");
+    pub(crate) fn wait_csv(&self, document: &str, sheet: &str, text: &str) -> String {
+        let path = format!("/documents/{document}?format=csv&sheet={sheet}");
         wait::until_some(text, || self.service.get(&path).filter(|response| response.contains(text)))
     }
 

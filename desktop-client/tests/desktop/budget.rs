@@ -95,8 +95,8 @@ fn two_people_keep_one_budget_right_to_the_cent() {
     for window in [&ana, &ben] {
         shows(window, "B3", "$850.39", "=B1-B2");
     }
-    let csv = desktop.backend.wait_csv("budget", "850.39");
-    assert!(csv.contains("1649.61"), "{csv}");
+    desktop.backend.wait_csv("budget", "Sheet2", "850.39");
+    desktop.backend.wait_csv("budget", "Sheet1", "1649.61");
 
     // Ana starts a shopping list, and searches it.
     ana.presses(&["shift+F11"]);

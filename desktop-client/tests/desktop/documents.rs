@@ -124,7 +124,7 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: Window) {
     ana.wait_for("a new document", |sight| {
         sight.lists("Untitled text, text") && sight.text().as_deref() == Some("")
     });
-    backend.wait_csv(&id_of(backend, "Plan"), "switched");
+    backend.wait_csv(&id_of(backend, "Plan"), "Sheet1", "switched");
     ana.types("hello");
     ana.wait_text("hello");
 
@@ -133,7 +133,7 @@ fn leave_while_editing_a_cell(backend: &Backend, ana: Window) {
     ana.wait_says("All changes saved");
     begin_edit("closed");
     ana.close();
-    backend.wait_csv(&id_of(backend, "Untitled sheet"), "closed");
+    backend.wait_csv(&id_of(backend, "Untitled sheet"), "Sheet1", "closed");
 }
 
 fn id_of(backend: &Backend, title: &str) -> String {

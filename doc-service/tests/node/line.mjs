@@ -17,7 +17,7 @@ const PACKET_BYTES = 1_400
 export class Line {
   /** The speed of each connection in each direction. */
   bytesPerSecond = Infinity
-  /** Number of WebSockets that were asked for. */
+  /** Number of WebSockets that were opened to documents. */
   sockets = 0
   #isSilent = false
   #connections = new Set()
@@ -54,7 +54,7 @@ export class Line {
     this.#carry(connection, person, service, bytes => {
       const text = bytes.toString('latin1')
       if (!/^[A-Z]+ \/\S* HTTP\/1\.1\r\n/.test(text)) return bytes
-      if (/^upgrade: websocket/im.test(text)) this.sockets++
+      if (/^upgrade: websocket/im.test(text) && !/^GET \S*\/changes\b/.test(text)) this.sockets++
       // A service that asks nobody for a token answers only to names of its own machine.
       if (host !== '127.0.0.1') return bytes
       return Buffer.from(text.replace(/^(host: |origin: http:\/\/(?!127))[^\r]*/gim, `$1${address}`), 'latin1')

@@ -137,7 +137,7 @@ fn reopening_reports_a_sort_that_broke_a_range_written_offline() {
 
     // Her formula is delivered while she works on something else.
     let ana = Client::text(&backend, "Ana", "other");
-    backend.wait_csv("budget", "sorted\n\"\"\n0");
+    backend.wait_csv("budget", "Sheet1", "sorted\n\"\"\n0");
     drop(ana);
     Client::sheet(&backend, "Ana", "budget")
         .wait_for("the warning", |ana| ana.reported.changes.contains(&Change::Torn("A5".into())));
