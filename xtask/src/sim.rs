@@ -16,16 +16,12 @@ use crate::repository::root;
 const AT_ONCE: usize = 2;
 /// Default number of seeds.
 const SEEDS: u64 = 100;
-/// The same in `cargo xtask test`.
-const DAILY_SEEDS: u64 = 16;
 /// The same in a deep run, `cargo xtask test --all`.
 const DEEP_SEEDS: u64 = 1_000;
 /// Number of seeds within which a planted fault must be found.
 const PLANT_SEEDS: u64 = 200;
 /// Number of seeds that `cargo xtask test` runs twice to compare the records.
 const META_SEEDS: &str = "2";
-/// Fewest seeds for which an optimised build saves more time than it takes.
-const OPTIMISED_SEEDS_MIN: u64 = 100;
 /// Default length of the test with real processes, minutes.
 const PROCESS_MINUTES: u64 = 2;
 /// Time for which a replica is away under load after that, seconds.
@@ -35,7 +31,7 @@ const TOLD_MAX: usize = 5;
 
 /// Runs the simulation for `cargo xtask test`: the first seeds, and some of them twice.
 pub(crate) fn test(deep: bool) -> Outcome {
-    let seeds = if deep { DEEP_SEEDS } else { DAILY_SEEDS };
+    let seeds = if deep { DEEP_SEEDS } else { SEEDS };
     sim(&["--seeds".to_owned(), seeds.to_string()])?;
     sim(&["meta", "--seeds", META_SEEDS].map(str::to_owned))
 }
@@ -64,7 +60,7 @@ pub(crate) fn sim(words: &[String]) -> Outcome {
             _ => rest.extend([word.clone(), value.clone()]),
         }
     }
-    let program = build(seeds)?;
+    let program = build()?;
     let began = Instant::now();
     let bad = run(&program, from..from.saturating_add(seeds), &rest)?;
     let took = began.elapsed().as_secs_f32();
@@ -103,7 +99,7 @@ fn processes(words: &[String]) -> Outcome {
 /// Runs seeds with each planted fault, or with the named ones, until a seed fails. This gives the table in
 /// sim/README.md.
 fn plants(names: &[String]) -> Outcome {
-    let program = build(PLANT_SEEDS)?;
+    let program = build()?;
     let listed = Command::new(&program).arg("plants").output().map_err(|error| error.to_string())?;
     let listed = String::from_utf8_lossy(&listed.stdout).into_owned();
     let mut missed = Vec::new();
@@ -126,21 +122,14 @@ fn plants(names: &[String]) -> Outcome {
     if missed.is_empty() { Ok(()) } else { Err(format!("not found: {missed:?}")) }
 }
 
-/// Builds the simulation for this number of seeds. A seed has the same record in both builds.
-fn build(seeds: u64) -> Result<PathBuf, String> {
-    let words = ["build", "--package", "world"];
-    let mut quick = cargo_command();
-    quick.args(words).arg("--locked").current_dir(root());
-    finish(if seeds < OPTIMISED_SEEDS_MIN { quick } else { cargo(&words) })?;
-    Ok(root().join("target/debug/sim"))
-}
-
-/// A cargo command that optimises our own crates. The simulation and the models need that: they check
-/// millions of states, and hours of simulated time.
-pub(crate) fn cargo(command: &[&str]) -> Command {
+/// Builds the simulation. The node is optimised, because it runs hours of simulated time.
+fn build() -> Result<PathBuf, String> {
     let mut cargo = cargo_command();
-    cargo.args(command).args(["--locked", "--config", "sim/optimised.toml"]).current_dir(root());
     cargo
+        .args(["build", "--package", "world", "--locked", "--config", "sim/optimised.toml"])
+        .current_dir(root());
+    finish(cargo)?;
+    Ok(root().join("target/debug/sim"))
 }
 
 /// Runs seeds, [`AT_ONCE`] at the same time, and prints the results of those that fail.

@@ -111,6 +111,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
         .build();
     for (number, machine) in world.machines.iter().enumerate() {
         let world = Rc::clone(world);
+        machine.host.set_name(&machine.name);
         sim.host(machine.name.as_str(), move || {
             let world = Rc::clone(&world);
             async move {
@@ -121,6 +122,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     }
     for (number, computer) in world.services.iter().enumerate() {
         let world = Rc::clone(world);
+        computer.host.set_name(&computer.name);
         sim.host(computer.name.as_str(), move || {
             let world = Rc::clone(&world);
             async move {
@@ -131,6 +133,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     }
     for (number, desk) in world.desks.iter().enumerate() {
         let world = Rc::clone(world);
+        desk.computer.host.set_name(&desk.computer.name);
         sim.host(desk.computer.name.as_str(), move || {
             let world = Rc::clone(&world);
             async move {

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use rustidocs_runtime::sim::Host;
 use tracing_subscriber::filter::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
@@ -18,15 +19,16 @@ thread_local! {
 
 /// Records the log messages of all nodes from now on.
 pub(crate) fn start() {
+    // At level `info`, turmoil opens a span for every host and tick, which takes a third of the run time.
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| {
         EnvFilter::new(
-            "cluster=debug,persistence=info,rustidocs_runtime=info,doc_service=info,desktop_client=info,turmoil=info",
+            "cluster=debug,persistence=info,rustidocs_runtime=info,doc_service=info,desktop_client=info,turmoil=warn",
         )
     });
     let subscriber = tracing_subscriber::fmt()
         .with_ansi(false)
         .with_target(false)
-        .with_timer(Clock)
+        .with_timer(Prefix)
         .with_env_filter(filter)
         .with_writer(Record);
     // This fails only if there is a subscriber already. That one is used then.
@@ -74,11 +76,13 @@ pub(crate) fn last(count: usize) -> String {
     })
 }
 
-struct Clock;
+/// Starts each log line with the time and the machine.
+struct Prefix;
 
-impl FormatTime for Clock {
+impl FormatTime for Prefix {
     fn format_time(&self, to: &mut Writer<'_>) -> fmt::Result {
-        write!(to, "{:>6}", NOW.get().as_millis())
+        let host = Host::current();
+        write!(to, "{:>6} {}:", NOW.get().as_millis(), host.as_ref().and_then(Host::name).unwrap_or("-"))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -38,6 +38,7 @@ pub struct Host {
 
 #[derive(Debug, Default)]
 struct State {
+    name: OnceLock<String>,
     frozen: AtomicBool,
     /// True if the process was killed. Then its destructors must have no effect.
     dead: AtomicBool,
@@ -64,6 +65,16 @@ impl Host {
     /// The machine of the current task.
     pub fn current() -> Option<Host> {
         HOST.try_with(Host::clone).ok()
+    }
+
+    /// Names the machine, for log messages. Only the first call has an effect.
+    pub fn set_name(&self, name: &str) {
+        self.state.name.get_or_init(|| name.to_owned());
+    }
+
+    /// Returns its name, if it has one.
+    pub fn name(&self) -> Option<&str> {
+        self.state.name.get().map(String::as_str)
     }
 
     /// Runs a future on this machine, with its tasks, clocks and files.
