@@ -96,7 +96,7 @@ fn two_people_keep_one_budget_right_to_the_cent() {
         shows(window, "B3", "$850.39", "=B1-B2");
     }
     desktop.backend.wait_csv("budget", "Sheet2", "850.39");
-    desktop.backend.wait_csv("budget", "Sheet1", "1649.61");
+    desktop.backend.wait_csv("budget", "Sheet2", "1649.61");
 
     // Ana starts a shopping list, and searches it.
     ana.presses(&["shift+F11"]);
