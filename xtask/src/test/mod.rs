@@ -22,7 +22,7 @@ use crate::{Outcome, build, openapi, package, programs, redis_suite, setup, sim,
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
 
 /// Number of tests that run at the same time on each processor. Many tests start servers and wait for them.
-const TESTS_PER_CORE: usize = 3;
+const TESTS_PER_CORE: usize = 2;
 
 /// Servers of others on which a deep run tests the service: the package of conda-forge, and its version.
 /// Debian 12 has no Valkey, and its Redis 7.0 has no `WAITAOF`.
