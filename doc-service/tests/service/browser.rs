@@ -137,3 +137,9 @@ fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended(
     does(&format!("DELETE /members/{}", member["member"]["id"].as_str().unwrap()), Value::Null);
     assert_eq!(ana.ask("loseRight", json!({})), json!([]));
 }
+
+#[test]
+fn titles_comments_live_ranges_and_the_list_update_without_polling() {
+    let stage = single_node();
+    assert_eq!(Yjs::run(&["changes.mjs", &stage.address()]).ask("follow", json!({})), json!([]));
+}
