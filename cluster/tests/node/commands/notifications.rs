@@ -38,7 +38,10 @@ impl Told {
 
     /// Runs a command. Returns the kind of its reply, and its notifications.
     fn call(&mut self, words: &[Vec<u8>]) -> (char, Vec<String>) {
-        let kind = self.client.call_all(&[words, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
+        // Redis stores a key that SET gives a past deadline. Until it is looked up or collected, BITOP
+        // reports deleting it.
+        let expire = [b"EXISTS".to_vec(), words.get(1).cloned().unwrap_or_default()];
+        let kind = self.client.call_all(&[words, &expire, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
         let mut told = vec![];
         loop {
             let message = self.listener.read();
