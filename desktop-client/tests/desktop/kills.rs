@@ -157,6 +157,8 @@ fn kill_everything(
     if round % 2 == 1 {
         shuffle(&mut servers, rng);
         servers.drain(..).for_each(|server| kill_server(desktop, server));
+        // The first words to appear may still have reached the servers. The next ones cannot have.
+        see_typing(&windows, round, seen);
         see_typing(&windows, round, seen);
     }
     let mut victims: Vec<Victim> = servers.into_iter().map(Victim::Server).collect();

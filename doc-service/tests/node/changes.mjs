@@ -1,6 +1,7 @@
 // The web app follows titles, comments, live ranges and the document list without polling.
 
 import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
 import { faults, person, serve } from './chromium.mjs'
 
 /** Three pulses take longer than the interval at which the app would poll. */
@@ -15,16 +16,18 @@ async function api (method, path, body) {
 /** Opens a page. Its `quiet` resolves once it has made no request during several pulses of `/changes`. */
 async function open (path) {
   const page = await person('Ana')
-  let socket
+  // The app replaces its socket after a stall.
+  const sockets = new EventEmitter()
   let pulses = 0
   page.on('request', () => { pulses = 0 })
   page.on('websocket', opened => {
-    if (/\/changes\??(document=.*)?$/.test(opened.url())) socket = opened
+    if (!/\/changes\??(document=.*)?$/.test(opened.url())) return
+    opened.on('framereceived', () => { if (++pulses >= QUIET_PULSES) sockets.emit('quiet') })
   })
   await page.goto(path)
   const quiet = async () => {
     pulses = 0
-    await socket.waitForEvent('framereceived', { predicate: () => ++pulses >= QUIET_PULSES, timeout: 45_000 })
+    await once(sockets, 'quiet', { signal: AbortSignal.timeout(45_000) })
   }
   return { page, quiet }
 }

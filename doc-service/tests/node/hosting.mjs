@@ -119,13 +119,14 @@ const requests = {
   /** Nothing arrives any more, not even the end of a connection. People go on writing. */
   async goSilent () {
     line.silence()
-    await inTime('silence is shown', async () => {
+    const write = async () => {
       await ana.text.keyboard.press('Control+Home')
       await ana.text.keyboard.type('Still ')
       await fill(cleo.sheet, 'B1', '7')
       await fill(ana.sheet, 'A1', '8')
-      await Promise.all(pages.map(page => page.locator('.banner', { hasText: 'You are offline' }).waitFor()))
-    })
+    }
+    const banners = () => Promise.all(pages.map(page => page.locator('.banner', { hasText: 'You are offline' }).waitFor()))
+    await Promise.all([write(), inTime('silence is shown', banners)])
     await ben.getByText('The server cannot be reached.').waitFor()
   },
 

@@ -64,6 +64,13 @@ fn check(spread: &Spread, primary: usize, replica: usize, answered: &[String]) {
     }
 }
 
+/// Writes until one fails. Returns how long after `cut` the last accepted write was sent. The time of its
+/// reply would also include delays of this thread.
+fn last_accepted_write(connection: &mut Raw, cut: Instant) -> Duration {
+    let sent = std::iter::repeat_with(|| cut.elapsed());
+    sent.take_while(|_| write(connection, "one", 1).len() == 1).last().unwrap_or_default()
+}
+
 #[test]
 fn a_primary_that_is_cut_off_stops_and_the_majority_goes_on() {
     isolated(|| {
@@ -79,10 +86,7 @@ fn a_primary_that_is_cut_off_stops_and_the_majority_goes_on() {
         // Its replica is on the other side. So nothing is answered at QUORUM from now on, and nothing at ONE
         // after the end of its lease.
         at_quorum.send(&["SET", &format!("{{{}}}:minority", tag()), "x"]);
-        let mut last_one = Duration::ZERO;
-        while write(&mut at_one, "one", 1).len() == 1 {
-            last_one = cut.elapsed();
-        }
+        let last_one = last_accepted_write(&mut at_one, cut);
         println!("cut: the last at ONE after {last_one:?}");
         assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
         let held = at_quorum.is_silent_for(Duration::from_millis(1)) || at_quorum.try_read().is_none();
@@ -118,10 +122,7 @@ fn a_primary_that_hears_all_and_is_heard_by_nobody_stops_and_is_replaced() {
         spread.machines.mute(0, 2);
         let cut = Instant::now();
         let mut at_one = raw(old);
-        let mut last_one = Duration::ZERO;
-        while write(&mut at_one, "one", 1).len() == 1 {
-            last_one = cut.elapsed();
-        }
+        let last_one = last_accepted_write(&mut at_one, cut);
         println!("mute: the last at ONE after {last_one:?}");
         assert!(last_one < Duration::from_millis(NODE_TIMEOUT_MS), "it answered alone for {last_one:?}");
         wait_for_promotion(new);

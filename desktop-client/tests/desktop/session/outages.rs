@@ -50,6 +50,8 @@ fn unsaved_edits_survive_restarts_and_are_delivered_in_the_background() {
     let mut ana = Client::text(&backend, "Ana", "notes");
     ana.wait_saved();
     ana.insert(0, "saved ");
+    // Until the edit has been sent, the status may still be the one from before it.
+    Client::text(&backend, "Ben", "notes").wait_text("saved ");
     ana.wait_saved();
     backend.service.kill();
     ana.wait_banner(OFFLINE);

@@ -36,7 +36,7 @@ const TRIES: usize = 6;
 
 /// Pauses, in milliseconds, before each attempt to find the replica at the room's revision. The two differ
 /// while an edit travels between them.
-const REPLICA_PAUSES_MS: [u64; 5] = [0, 5, 15, 40, 100];
+const REPLICA_PAUSES_MS: [u64; 6] = [0, 5, 15, 40, 100, 600];
 
 /// Time limit for all those attempts.
 const REPLICA_DEADLINE: Duration = Duration::from_secs(5);

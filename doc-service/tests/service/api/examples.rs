@@ -85,6 +85,8 @@ fn flights_take_new_gates_and_never_go_back_while_a_primary_dies() {
     let primary = stage.cluster.owner_of("flight:RD104");
     stage.cluster.node_mut(primary).kill();
     change_gate(&stage, "X2");
+    // The simulated day advances per tick, so it takes longer on a busy machine.
+    sheet.wait_for(&stage, "RD104 is boarding", |rows| rows[3][5] != "Scheduled");
     sheet.wait_for(&stage, "RD104 has left", |rows| rows[3][5] == "In the air" || rows[3][5] == "Landed");
 }
 
