@@ -70,7 +70,10 @@ export class Socket {
     this.socket.onclose = ({ code, reason }) => this.end(code, reason)
     // Ticks are counted, not the clock: while the page is busy or asleep, frames wait for it.
     this.watch = setInterval(() => {
-      if (--this.secondsLeft <= 0) this.end(LOST, '')
+      if (--this.secondsLeft > 0) return
+      // Idle HTTP connections have gone silent too. Probes use them up, so that real requests do not hang on them.
+      void reachable()
+      this.end(LOST, '')
     }, 1_000)
   }
 
