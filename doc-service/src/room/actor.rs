@@ -288,6 +288,7 @@ impl Actor {
                 self.questions.add(Waiting::Client(from, question, reply));
             }
             RoomMessage::Read(reply) => self.questions.add(Waiting::Reader(reply)),
+            RoomMessage::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
             RoomMessage::Hold(reply) => {
                 self.used_at = now;
                 let _ = reply.send(self.room.participants().len());

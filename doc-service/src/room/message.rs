@@ -32,6 +32,8 @@ pub enum RoomMessage {
     /// Keep the document open, because somebody uses it without a WebSocket. The answer is the number of its
     /// WebSocket clients.
     Hold(oneshot::Sender<usize>),
+    /// Requests the revision of the document, which is `None` if it is damaged.
+    Revision(oneshot::Sender<Option<u64>>),
     /// Answer when all earlier messages are handled and the clients have read most of their outboxes. The
     /// sender of a long edit waits for this after each piece.
     Reached(oneshot::Sender<()>),

@@ -56,6 +56,8 @@ const INCOMING_BYTES_MAX: usize = 125;
 pub(super) struct Watched {
     document: Option<String>,
     content: Option<String>,
+    /// An alternative to the header, as for the other WebSockets.
+    token: Option<String>,
 }
 
 struct Watcher {
@@ -74,8 +76,8 @@ pub(super) async fn upgrade(
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
-    let Query(Watched { document, content }) = query?;
-    let (is_content, token) = (content.is_some(), bearer(&headers).map(str::to_owned));
+    let Query(Watched { document, content, token }) = query?;
+    let (is_content, token) = (content.is_some(), bearer(&headers).map(str::to_owned).or(token));
     if is_content && document.is_some() {
         return Err(HttpError::bad_request("specify either document or content, not both"));
     }

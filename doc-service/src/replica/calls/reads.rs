@@ -23,7 +23,7 @@ use super::workbook::{name, place};
 use super::{Answer, Problem, anchors, excerpts};
 use crate::auth::Claims;
 use crate::replica::content::Content;
-use crate::replica::registry::Replica;
+use crate::replica::registry::{Registry, Replica};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::export::WorkbookState;
@@ -57,12 +57,26 @@ pub fn choose_format(kind: Kind, acceptable: &[Format], sheet: Option<&str>) -> 
 ///
 /// The document does not exist, cannot be loaded right now, or does not have this format.
 pub async fn download(
-    service: &Service,
+    registry: &Registry,
     claims: &Claims,
     id: &DocumentId,
     format: Format,
     sheet: Option<String>,
 ) -> Result<Body, Problem> {
+    let service = &registry.service;
+    // An open replica has the values that users see, including those of RAND(). But it can lag behind the
+    // room.
+    if format.supports(Kind::Sheet)
+        && let Some(replica) = registry.get(id)
+        && let Some(revision) = service.directory.revision(id).await
+    {
+        let options =
+            CallOptions { holder: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
+        match from_replica(service, &replica, &options, Read::Content(vec![format], sheet.clone())).await {
+            Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
+            result => return Ok(result?.0.body),
+        }
+    }
     let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
         .take(claims.holder())
         .await?;

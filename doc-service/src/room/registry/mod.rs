@@ -117,6 +117,11 @@ impl Directory {
         self.ask_open(id, RoomMessage::Read).await
     }
 
+    /// Returns the revision of a document, if it is open.
+    pub async fn revision(&self, id: &DocumentId) -> Option<u64> {
+        self.ask_open(id, RoomMessage::Revision).await?
+    }
+
     /// Returns the number of WebSocket clients that a document has here, if it is open. Keeps it open.
     pub async fn clients(&self, id: &DocumentId) -> Option<usize> {
         self.ask_open(id, RoomMessage::Hold).await

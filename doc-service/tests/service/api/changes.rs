@@ -6,7 +6,6 @@ use rustidocs_runtime::testing::Service;
 use rustidocs_runtime::time::{Duration, timeout};
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::support::stage::service_on;
@@ -20,9 +19,7 @@ struct Watcher(WebSocketStream<TcpStream>);
 
 impl Watcher {
     async fn open(service: &Service, user: &User, query: &str) -> Watcher {
-        let mut request =
-            format!("ws://{}/changes?{query}", service.address()).into_client_request().unwrap();
-        request.headers_mut().insert("authorization", format!("Bearer {}", user.token).parse().unwrap());
+        let request = format!("ws://{}/changes?token={}&{query}", service.address(), user.token);
         Watcher(client_async(request, TcpStream::connect(&service.address()).await.unwrap()).await.unwrap().0)
     }
 

@@ -132,6 +132,14 @@ fn both_export_routes_return_the_same_bytes() {
     assert!(html.contains("Plan</h1>") && html.contains(">42<"), "{html}");
 }
 
+#[test]
+fn downloads_have_the_random_values_that_readers_see() {
+    let stage = stage(&[]);
+    write(&stage.service, "shop/values/A1", &[], json!({ "values": [["=RAND()"]] }));
+    let seen = read(&stage.service, "shop/content?as=csv").body;
+    assert_eq!(read(&stage.service, "shop?format=csv").body, seen);
+}
+
 #[tokio::test]
 async fn a_deletion_invalidates_the_etag() {
     let stage = Stage::ours();

@@ -87,7 +87,7 @@ pub async fn read(
         let body = axum::body::Body::from_stream(stream::empty::<Result<Bytes, Infallible>>());
         return Ok(([(CONTENT_TYPE, format.content_type())], body).into_response());
     }
-    let body = reads::download(service, &claims, &id, format, sheet).await?;
+    let body = reads::download(&replicas.registry, &claims, &id, format, sheet).await?;
     respond(&replicas, &claims, &id, body, locale.as_deref(), None).await
 }
 

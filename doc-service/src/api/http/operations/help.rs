@@ -51,6 +51,7 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
   GET    /documents/ID/comments                       its threads, with the places of their words or cells
   POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/COMMENTS.md
+  GET    /changes                                     a WebSocket that sends \"changed\" for the list, ?document=ID or ?content=ID
   GET    /webhooks                                    addresses that hear of created, changed and deleted documents
   POST   /webhooks                                    a new one: {\"url\": \"https://…\"}
   DELETE /webhooks/WEBHOOK
