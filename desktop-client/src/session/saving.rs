@@ -73,41 +73,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_typist_whose_letters_are_saved_at_once_hears_of_it_once_and_after_the_last() {
-        let mut saving = Saving::default();
-        let mut heard = vec![saving.progress(false, 0)];
-        for now in 1..4_000 {
-            if now % 50 == 0 && now <= 2_000 {
+    fn progress_matches_the_shared_cases() {
+        let (mut saving, mut before) = (Saving::default(), 0);
+        for line in
+            include_str!("saving.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
+        {
+            let [now, unsaved, expected, next] = line.split('\t').collect::<Vec<_>>()[..] else {
+                panic!("{line}")
+            };
+            let [now, unsaved] = [now, unsaved].map(|number| number.parse::<u64>().unwrap());
+            if unsaved > before {
                 saving.edited(now);
+            } else if unsaved < before {
+                saving.answered(unsaved > 0, now);
             }
-            if now % 50 == 20 {
-                saving.answered(false, now);
-            }
-            let unsaved = now <= 2_000 && now % 50 < 20 && now >= 50;
-            let progress = saving.progress(unsaved, now);
-            if heard.last() != Some(&progress) {
-                heard.push(progress);
-                assert!(progress != Progress::Settled || now == 2_000 + SETTLED_AFTER_MS, "settled at {now}");
-            }
+            before = unsaved;
+            let progress = format!("{:?}", saving.progress(unsaved > 0, now));
+            assert_eq!(progress.to_lowercase(), expected.replace(' ', ""), "{line}");
+            assert_eq!(saving.changes_at_ms(unsaved > 0, now), next.parse().ok(), "{line}");
         }
-        assert_eq!(heard, [Progress::Settled, Progress::UnderWay, Progress::Settled]);
-    }
-
-    #[test]
-    fn what_nobody_answers_is_late_from_its_first_edit_on() {
-        let mut saving = Saving::default();
-        saving.edited(100);
-        saving.edited(3_000);
-        let late = 100 + LATE_AFTER_MS;
-        assert_eq!(saving.changes_at_ms(true, 3_000), Some(late));
-        assert_eq!(saving.progress(true, late - 1), Progress::UnderWay);
-        assert_eq!(saving.progress(true, late), Progress::Late);
-        saving.answered(true, late);
-        assert_eq!(saving.progress(true, late), Progress::UnderWay);
-        saving.answered(false, late + 1);
-        let settled = 3_000 + SETTLED_AFTER_MS;
-        assert_eq!(saving.changes_at_ms(false, late + 1), Some(settled));
-        assert_eq!(saving.progress(false, settled), Progress::Settled);
-        assert_eq!(saving.changes_at_ms(false, settled), None);
     }
 }

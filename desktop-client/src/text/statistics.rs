@@ -42,10 +42,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_and_lines_are_counted_as_people_count() {
-        assert_eq!(summary(&VisibleText::new("")), "0 words · 1 line");
-        assert_eq!(summary(&VisibleText::new("one")), "1 word · 1 line");
-        assert_eq!(summary(&VisibleText::new("  one, two\n\n three😀 ")), "3 words · 3 lines");
+    fn counts_match_the_shared_cases() {
+        for (text, expected) in
+            include_str!("statistics.tsv").lines().filter_map(|line| line.split_once('\t'))
+        {
+            let text: String = serde_json::from_str(text).unwrap();
+            assert_eq!(summary(&VisibleText::new(&text)), expected, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn large_counts_are_grouped() {
         let long = "word ".repeat(12_345);
         assert_eq!(summary(&VisibleText::new(&long)), "12\u{202F}345 words · 1 line");
     }

@@ -3,13 +3,10 @@
 import { documentPath, LIST_PATH, pagePath } from './address'
 import { type DocumentInfo, requestFile, upload } from './api'
 import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WORKBOOK_EXTENSIONS } from './generated/constants'
-import type { ImportedDocument, Losses, Preview, TextForm } from './generated/http'
+import type { Format, ImportedDocument, Losses, Preview, TextForm } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
 import { fill, h, say } from './ui/dom'
-
-/** The formats of the service in which documents are saved. */
-export type FileFormat = 'xlsx' | 'csv' | 'bundle' | 'html' | 'docx'
 
 /** Asks for a file, and makes a document from it. */
 export function openFile(): void {
@@ -137,7 +134,7 @@ async function openText(file: File): Promise<void> {
 }
 
 /** Saves a document as a file. Before that, the person reads what the file does not keep. */
-export async function saveFile({ id, title }: DocumentInfo, format: FileFormat): Promise<void> {
+export async function saveFile({ id, title }: DocumentInfo, format: Format): Promise<void> {
   // An open document shows one of its sheets. A csv file has only that one.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''

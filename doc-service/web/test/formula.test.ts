@@ -7,7 +7,7 @@ import cases from '../../../shared/sheet/src/formula/editing.tsv'
 import { expectsOperand, parameterAt, placeIn } from '../src/sheet/formula/caret'
 import { FUNCTIONS } from '../src/sheet/formula/functions'
 import { cycleAbsolute, highlights } from '../src/sheet/formula/references'
-import { cellName, cellNamed, sheetPrefix } from '../src/sheet/names'
+import { cellName, cellNamed, isUsableName, sheetPrefix } from '../src/sheet/names'
 import { rows } from './cases'
 
 const TABS = ['Sheet1', 'Q 1', "Bob's", '2026', 'Año'].map((name, index) => ({ id: `s${index}`, name }))
@@ -33,6 +33,7 @@ const RULES: Record<string, (input: string) => string | null> = {
       .replaceAll('-1', '-')
   },
   operand: input => String(expectsOperand(input.split('|')[0])),
+  name: input => String(isUsableName(input)),
   sheet: sheetPrefix,
   cell(input) {
     const at = cellNamed(input)

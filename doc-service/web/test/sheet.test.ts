@@ -3,9 +3,10 @@
 import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import fitting from '../../../shared/sheet/src/format/fitting.tsv'
 import navigation from '../../../shared/sheet/src/grid/navigation.tsv'
 import { Axis } from '../src/sheet/grid/axis'
-import { rounded } from '../src/sheet/grid/cell'
+import { fitted } from '../src/sheet/grid/cell'
 import { moved, TabRun } from '../src/sheet/grid/keys'
 import { type Merge, Merges } from '../src/sheet/grid/merges'
 import { Model } from '../src/sheet/model'
@@ -77,10 +78,11 @@ test('the selection stays with its cells when somebody inserts a row', () => {
   assert.deepEqual(model.followed(selected), { active: [10, 0], extent: [10, 0] })
 })
 
-test('a long number is rounded to its cell, but never to zero', () => {
-  const shown = ['0.003333333333', '12515.041234', '0.000000012345', '1234567.25'].map(text => rounded(text, 8))
-  assert.deepEqual(shown, ['0.003333', '12515.04', null, null])
-})
+for (const [number, width, expected] of rows(fitting))
+  test(`fitting: ${number} in ${width}`, () => {
+    for (const decimal of '.,')
+      assert.equal(fitted(number.replace('.', decimal), decimal, Number(width)) ?? '-', expected.replace('.', decimal))
+  })
 
 test('Page Down counts only visible rows', () => {
   const model = new Model()
@@ -100,6 +102,7 @@ for (const row of rows(navigation)) {
       })
     model.rows = axis(50, index => String(index + 1))
     model.cols = axis(10, columnName)
+    model.used = [20, 6]
     if (merged !== '-') model.merges = new Merges(merged.split(' ').map(range => range.split(':').flatMap(cellNamed) as Merge))
     model.select({ active: cellNamed(start)!, extent: cellNamed(start)! })
     for (const chord of keys.split(' ')) {

@@ -86,7 +86,7 @@ fn navigation_matches_the_shared_cases() {
                 let is_hidden = |index: &usize| hidden.split(' ').any(|it| it == name(*index));
                 Axis::new(count, ROW_HEIGHT, (0..count).filter(is_hidden).map(|index| (index, 0.0)))
             };
-            let grid = Grid::default();
+            let (grid, events) = grid();
             grid.update(|model| {
                 let ranges = merged.split(' ').filter_map(|range| range.split_once(':'));
                 model.merges =
@@ -95,7 +95,12 @@ fn navigation_matches_the_shared_cases() {
                 model.cols = axis(10, sheet::grid::address::column_name);
                 model.selection = Selection::cell(at(start));
             });
-            keys.split(' ').for_each(|chord| press(&grid, chord));
+            for chord in keys.split(' ') {
+                press(&grid, chord);
+                if let Some(GridEvent::End { last_row, extend }) = events.take().pop() {
+                    grid.select_end(Position { row: 20, col: 6 }, last_row, extend);
+                }
+            }
             let selection = grid.read(|model| model.selection);
             let range = Selection::from(grid.read(|model| model.merges.around(selection.range())));
             let [active, first, last] = [selection.active, range.active, range.extent].map(|at| at.name());

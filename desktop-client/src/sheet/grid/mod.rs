@@ -126,6 +126,15 @@ impl Grid {
         self.imp().point.replace(Some(Box::new(take)));
     }
 
+    /// Handles [`GridEvent::End`]. `used` is the number of rows and columns up to the last filled cell.
+    pub fn select_end(&self, used: Position, last_row: bool, extend: bool) {
+        let selection = self.read(|model| model.selection);
+        let from = if extend { selection.extent } else { selection.active };
+        let row = if last_row { used.row.saturating_sub(1) } else { from.row };
+        let extent = Position { row, col: used.col.saturating_sub(1) };
+        self.select(Selection { active: if extend { selection.active } else { extent }, extent });
+    }
+
     /// Changes the model, and draws it.
     pub fn update(&self, change: impl FnOnce(&mut Model)) {
         change(&mut self.imp().model.borrow_mut());

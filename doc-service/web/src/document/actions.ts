@@ -2,8 +2,8 @@
 
 import { documentPath, pagePath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
-import { type FileFormat, saveFile } from '../files'
-import type { Role } from '../generated/http'
+import { saveFile } from '../files'
+import type { Format, Role } from '../generated/http'
 import { messages } from '../messages'
 import { mayWrite } from '../session'
 import { askForText, openDialog } from '../ui/dialog'
@@ -53,7 +53,7 @@ export function changes(role: Role, rename: () => void, remove: () => void): Men
 
 /** Entries of a menu that save a document as a file. */
 export function downloads(info: DocumentInfo): MenuItem[] {
-  const file = (name: string, format: FileFormat): MenuItem => ({
+  const file = (name: string, format: Format): MenuItem => ({
     label: messages.downloadAs(name),
     icon: 'download',
     run: () => {

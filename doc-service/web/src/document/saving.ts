@@ -1,4 +1,4 @@
-// The progress of saving: the rule of the desktop window (`desktop-client/src/session/saving.rs`).
+// The progress of saving. `desktop-client/src/session/saving.tsv` keeps it in sync with the desktop app.
 //
 // Between two letters of a typist, everything is saved for some hundredths of a second. The progress leaves
 // out such short moments, so that the words on the screen do not flicker.

@@ -49,6 +49,7 @@ export type Event = (News) & ({ author: Author | null, id: string })
 export type EventType = "document.created" | "document.changed" | "document.deleted"
 export type Excerpt = { is_cut: boolean, range: string, rows: Array<Array<ExcerptCell>> }
 export type ExcerptCell = { align: Align, bold: boolean, text: string }
+export type Format = "text" | "markdown" | "bundle" | "html" | "docx" | "csv" | "tsv" | "xlsx" | "json" | "raw" | "yjs"
 export type ImportedDocument = (Meta) & ({ not_kept: Losses, others?: Array<Meta> })
 export type Index = string | number
 export type Issued = { address?: string | null, member: Member, token?: string | null }

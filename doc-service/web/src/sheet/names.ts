@@ -1,6 +1,6 @@
 // Addresses of cells as spreadsheets show them.
 
-import { SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
+import { SHEET_COLS_MAX, SHEET_NAME_CHARS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
 import type { At } from './sync/requests'
 
 /** The letters of a column: 0 is A, 26 is AA. */
@@ -30,6 +30,12 @@ export function cellNamed(name: string): At | null {
   const row = Number(parts[2]) - 1
   return row < SHEET_ROWS_MAX && col < SHEET_COLS_MAX ? [row, col] : null
 }
+
+/** Returns whether a range can be given this name. */
+export const isUsableName = (name: string): boolean =>
+  [...name].length <= SHEET_NAME_CHARS_MAX &&
+  /^[\p{Alphabetic}_][\p{Alphabetic}\p{N}_.]*$/u.test(name) &&
+  !/^([a-z]{1,3}\d+|true|false|r|c)$/i.test(name)
 
 /** The prefix of a reference to another sheet, quoted if necessary: `Sheet2!` or `'Q1'!`. */
 export function sheetPrefix(name: string): string {

@@ -106,7 +106,7 @@ export type SheetChange = { "hidden": boolean }
 
 export type SheetProperties = { hidden: boolean, tab_color: string | null, hides_grid: boolean, iterates: boolean, page: PageSetup, };
 
-export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: Bar, };
+export type ShownCell = { at: [number, number], text?: string, typed?: string, long?: boolean, align?: Align, number?: boolean, decimal?: string, error?: boolean, bold?: boolean, italic?: boolean, underline?: boolean, strike?: boolean, color?: string, fill?: string, vertical?: VerticalAlign, wrap?: boolean, borders?: Borders, scale?: number, font?: string, indent?: number, link?: string, bar?: Bar, };
 
 export type ShownChart = { id: string, kind: ChartKind, title: string, caption: string, layout: DataLayout, at: [number, number], offset: [number, number], stacking: Stacking, size: [number, number], range?: [[number, number], [number, number]], series: number, svg?: string, problem?: string, };
 

@@ -175,8 +175,8 @@ impl TextAnchor {
 }
 
 impl CellAnchor {
-    /// Most characters of a cell that are quoted.
-    const QUOTE_CHARS_MAX: usize = 200;
+    /// Maximum number of characters quoted from a cell.
+    pub const QUOTE_CHARS_MAX: usize = 200;
 
     /// Makes the anchor of a cell. Returns `None` if it lies outside the sheet.
     pub fn new(workbook: &Workbook, sheet: &Sheet, at: Position) -> Option<CellAnchor> {

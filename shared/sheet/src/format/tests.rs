@@ -75,17 +75,11 @@ fn amounts_of_other_programs_are_understood() {
 }
 
 #[test]
-fn a_plain_number_fits_into_a_narrow_cell_rounded_and_never_cut() {
-    for (number, letters, wanted) in [
-        (2.0 / 3.0, 8, Some("0.666667")),
-        (1234.5678, 6, Some("1234.6")),
-        (1234.5678, 4, Some("1235")),
-        (-1234.5678, 5, Some("-1235")),
-        (4_006_381_333_931.0, 13, Some("4006381333931")),
-        (4_006_381_333_931.0, 8, Some("4.01E+12")),
-        (0.000_012_34, 8, Some("0.000012")),
-        (4_006_381_333_931.0, 3, None),
-    ] {
-        assert_eq!(fitted(number, letters, &Locale::default()).as_deref(), wanted, "{number} in {letters}");
+fn fitted_numbers_match_the_shared_cases() {
+    for line in include_str!("fitting.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
+    {
+        let [number, width, expected] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
+        let text = fitted(number.parse().unwrap(), width.parse().unwrap(), &Locale::default());
+        assert_eq!(text.as_deref().unwrap_or("-"), expected, "{line}");
     }
 }

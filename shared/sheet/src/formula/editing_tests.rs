@@ -3,6 +3,7 @@
 use super::convert::push_sheet_name;
 use super::functions::{Function, Place, place_at_end};
 use super::references::{expects_operand, marks, toggle_absolute};
+use crate::data::names::is_usable_name;
 use crate::grid::address::{cell_name, parse_cell};
 use crate::{SheetDocument, Workbook};
 
@@ -37,6 +38,7 @@ fn apply(rule: &str, input: &str, workbook: &Workbook) -> Option<String> {
             Some([0, 1, 2, 3, 4, 5].map(index).join(" "))
         }
         "operand" => Some(expects_operand(input.split_once('|')?.0).to_string()),
+        "name" => Some(is_usable_name(input).to_string()),
         "sheet" => {
             let mut prefix = String::new();
             push_sheet_name(&mut prefix, input);

@@ -11,7 +11,7 @@ use rustidocs_sheet::{Axis, CellRange, InputContext, SheetId};
 use crate::i18n::tr;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::grid::{Grid, GridEvent, Part};
-use crate::sheet::selection::{Direction, Position, Selection};
+use crate::sheet::selection::{Direction, Selection};
 use crate::sheet::tabs::TabEvent;
 
 impl Binding {
@@ -71,14 +71,7 @@ impl Binding {
             GridEvent::Viewport => self.fill(false),
             GridEvent::Edit(typed) => self.begin_typing(typed.as_deref()),
             GridEvent::Jump { direction, extend } => self.jump(direction, extend),
-            GridEvent::End { last_row, extend } => {
-                let (selection, used) = (self.selection(), self.used());
-                let from = if extend { selection.extent } else { selection.active };
-                let row = if last_row { used.row.saturating_sub(1) } else { from.row };
-                let extent = Position { row, col: used.col.saturating_sub(1) };
-                let active = if extend { selection.active } else { extent };
-                self.parts.grid.select(Selection { active, extent });
-            }
+            GridEvent::End { last_row, extend } => self.parts.grid.select_end(self.used(), last_row, extend),
             GridEvent::Clear => self.run_on_all(|range| Operation::Clear { range }),
             GridEvent::Now(is_time) => {
                 let text =

@@ -93,7 +93,6 @@ struct ReadValues {
 pub(crate) struct ReadContent {
     /// The format. Without it, the header `Accept` decides.
     #[serde(rename = "as")]
-    #[param(inline)]
     format: Option<Format>,
     /// The name of the sheet, for CSV and TSV.
     pub(super) sheet: Option<String>,

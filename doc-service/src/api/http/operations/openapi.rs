@@ -37,7 +37,7 @@ use crate::replica::calls::call::ProblemDetails;
         access::access, links::list, links::make, links::change, links::revoke,
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
     ),
-    components(schemas(ProblemDetails)),
+    components(schemas(ProblemDetails, rustidocs_files::Format)),
     // On loopback without a secret, nobody needs a token.
     security(("token" = []), ()),
     modifiers(&Common),

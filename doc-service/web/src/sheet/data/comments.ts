@@ -2,15 +2,13 @@
 
 import { review, type Subject } from '../../comments/subject'
 import type { Place } from '../../comments/thread'
+import { QUOTE_CHARS_MAX } from '../../generated/constants'
 import type { CommentAnchor, Thread } from '../../generated/http'
 import { h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import type { Model } from '../model'
 import { cellName } from '../names'
 import type { At } from '../sync/requests'
-
-/** Most characters of a cell that are quoted, as in the window. */
-const QUOTE_CHARS_MAX = 200
 
 /** A sheet, as the panel of comments needs it. */
 export class CommentedCells implements Subject {

@@ -4,7 +4,7 @@ import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { icon } from '../../ui/icons'
-import { cellNamed } from '../names'
+import { isUsableName } from '../names'
 import type { ShownName } from '../protocol'
 
 interface Handlers {
@@ -18,12 +18,7 @@ const LENGTH_MAX = 500
 
 /** True if a text in the name box is a new name for the selected cells, and not a place to go to. */
 export function isNewName(text: string, known: ShownName[]): boolean {
-  return (
-    /^[\p{L}_][\p{L}\p{N}_.]*$/u.test(text) &&
-    !/^[a-z]{1,3}\d+$/i.test(text) &&
-    cellNamed(text) === null &&
-    !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
-  )
+  return isUsableName(text) && !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
 }
 
 /** Opens the list. `selected` are the cells that it proposes for a new name. */

@@ -30,7 +30,7 @@ export function dress(element: HTMLElement, shown: ShownCell | undefined, width:
     return
   }
   const { text = '', align, number, error, bold, italic, underline, strike, color, fill, vertical, wrap, borders, link } = shown
-  const { scale = 1, font, indent = 0 } = shown
+  const { scale = 1, font, indent = 0, decimal } = shown
   const marks = { error, bold, italic, underline, strike, wrap }
   const names = Object.entries(marks)
     .filter(([, is]) => is === true)
@@ -41,7 +41,9 @@ export function dress(element: HTMLElement, shown: ShownCell | undefined, width:
   colorLetters(element, color, fill)
   const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
   const isCut = number === true && length > inside
-  const shorter = isCut ? rounded(text, Math.floor((text.length * inside) / length)) : null
+  const rounded = isCut && decimal !== undefined ? fitted(text, decimal, Math.floor((text.length * inside) / length)) : null
+  // A slightly smaller font is easier to read than an exponent.
+  const shorter = rounded?.includes('E') && (inside - 1) / length >= SHRINK_MAX ? null : rounded
   // A number that is cut would be another number.
   const share = isCut && shorter === null ? (inside - 1) / length : 1
   const isHidden = share < SHRINK_MAX
@@ -76,15 +78,34 @@ function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | '
     bar === undefined ? '' : `linear-gradient(90deg, #0000 ${bar.from * 100}%, ${bar.color}b3 0 ${bar.to * 100}%, #0000 0)`
 }
 
-/** Rounds a number with many decimal places, such as the result of a division, to this many letters. `null` if the
- *  rest would say too little. */
-export function rounded(text: string, letters: number): string | null {
-  const [, whole, point, decimals] = /^(-?\d+)([.,])(\d{5,})$/.exec(text) ?? []
-  if (whole === undefined || point === undefined || decimals === undefined) return null
-  const places = Math.min(decimals.length, letters - whole.length - 1)
-  // A number below 1 keeps two digits behind its zeros.
-  if (places < (Number(whole) === 0 ? decimals.search(/[1-9]|$/) + 2 : 1)) return null
-  return Number(`${whole}.${decimals}`).toFixed(places).replace('.', point)
+/** Creating a format is slow, and there are only a few dozen different ones. */
+const formats = new Map<string, Intl.NumberFormat>()
+
+/** Unlike `toFixed`, this rounds the decimal digits that users see: 1.005 becomes 1.01. */
+function round(number: number, notation: 'standard' | 'scientific', maximumFractionDigits: number): string {
+  const key = `${notation} ${maximumFractionDigits}`
+  if (!formats.has(key)) formats.set(key, new Intl.NumberFormat('en-US', { notation, maximumFractionDigits, useGrouping: false }))
+  const text = formats.get(key)!.format(number)
+  return text.replace(/E(-?)(\d+)/, (_, sign: string, digits: string) => `E${sign || '+'}${digits.padStart(2, '0')}`)
+}
+
+/**
+ * Shortens an unformatted number to `width` characters, or returns `null` if it cannot fit.
+ * `shared/sheet/src/format/fitting.tsv` keeps this in sync with the desktop app.
+ */
+export function fitted(text: string, decimal: string, width: number): string | null {
+  const number = Number(text.replace(decimal, '.'))
+  const attempts = [
+    ['standard', text.includes('E') ? -1 : 19],
+    ['scientific', text.includes('E-') ? 14 : 4],
+  ] as const
+  for (const [notation, placesMax] of attempts) {
+    for (let places = Math.min(placesMax, width); places >= 0; places--) {
+      const rounded = round(number, notation, places)
+      if (rounded.length <= width && (Number(rounded) !== 0 || number === 0)) return rounded.replace('.', decimal)
+    }
+  }
+  return null
 }
 
 /** Draws the borders on the lines of the grid. */

@@ -1,0 +1,24 @@
+// The status bar, tested against the same cases as the desktop app's.
+
+import './globals'
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Text } from '@codemirror/state'
+import timeline from '../../../desktop-client/src/session/saving.tsv'
+import counts from '../../../desktop-client/src/text/statistics.tsv'
+import { Saving } from '../src/document/saving'
+import { summary } from '../src/text/count'
+import { rows } from './cases'
+
+test('the save status follows the shared timeline', () => {
+  const saving = new Saving()
+  for (const [time, unsaved, ...expected] of rows(timeline)) {
+    const now = Number(time)
+    saving.record(Number(unsaved), now)
+    const delay = saving.changesInMs(now)
+    assert.deepEqual([saving.progress(now), delay === null ? '-' : String(now + delay)], expected, `at ${time} ms`)
+  }
+})
+
+for (const [text, expected] of rows(counts))
+  test(`word count: ${text}`, () => assert.equal(summary(Text.of(JSON.parse(text).split('\n'))), expected))
