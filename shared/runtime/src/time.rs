@@ -25,3 +25,8 @@ pub fn uptime() -> Duration {
     let seconds = u64::try_from(now.tv_sec).unwrap_or_default();
     Duration::new(seconds, u32::try_from(now.tv_nsec).unwrap_or_default())
 }
+
+/// A deadline for libraries that read the system clock themselves. It is in real time, even in a simulation.
+pub fn real_deadline(after: Duration) -> std::time::Instant {
+    std::time::Instant::now() + after
+}

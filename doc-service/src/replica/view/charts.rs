@@ -9,11 +9,10 @@ use rustidocs_calc::view::chart::{Plot, Unfit};
 use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet, Stacking, Workbook};
 use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
-use ts_rs::TS;
 
 /// A chart of the shown sheet.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownChart {
     /// Its id.
     pub id: String,

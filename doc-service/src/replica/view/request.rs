@@ -5,7 +5,6 @@ use rustidocs_sheet::EditError;
 use rustidocs_sheet::data::search::Query;
 use rustidocs_sheet::grid::selection::Direction;
 use serde::Deserialize;
-use ts_rs::TS;
 
 /// A message with its number.
 #[derive(Debug, Clone, PartialEq)]
@@ -28,7 +27,8 @@ pub enum Request {
 }
 
 /// A message that changes nothing in the document.
-#[derive(Debug, Clone, PartialEq, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum ViewRequest {
@@ -71,12 +71,13 @@ pub enum ViewRequest {
     Sync { mark: u64 },
     /// It is a command.
     #[serde(other)]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     Other,
 }
 
 /// A question about a table. Its answer has the same name.
-#[derive(Debug, Clone, PartialEq, Deserialize, TS)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "what", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TableQuery {
@@ -88,17 +89,18 @@ pub enum TableQuery {
     Longest {
         sheet: String,
         col: Index,
-        #[ts(optional)]
+        #[cfg_attr(test, ts(optional))]
         last: Option<Index>,
     },
     /// It is a command.
     #[serde(other)]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     Other,
 }
 
 /// Direction of an arrow key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, TS)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "lowercase")]
 #[expect(missing_docs, reason = "the names say it")]
 pub enum Way {

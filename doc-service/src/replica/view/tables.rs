@@ -7,12 +7,12 @@ use rustidocs_calc::view::filter::Choices;
 use rustidocs_editor::table_command::StoredFilter;
 use rustidocs_sheet::{Condition, OwnFilter, OwnFilters, Sheet, SheetId, Workbook};
 use serde::Serialize;
-use ts_rs::TS;
 
 use super::view_update::ShownCell;
 
 /// A person's own filter, as the browser keeps it for its next connection.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct KeptFilter {
     /// Id of its sheet.
     pub sheet: String,
@@ -35,8 +35,8 @@ impl KeptFilter {
 }
 
 /// The part of a message to a browser that is about tables.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct TableNews {
     /// Ids of the frozen rows, and of the frozen columns. They come with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -65,7 +65,8 @@ pub struct TableNews {
 pub type ShownGroup = (usize, usize, usize, bool);
 
 /// A filter.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownFilter {
     /// Its header row.
     pub row: usize,
@@ -82,7 +83,8 @@ pub struct ShownFilter {
 }
 
 /// A table that can be sorted.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Columns {
     /// Position of its first column.
     pub col: usize,
@@ -93,7 +95,8 @@ pub struct Columns {
 }
 
 /// The values of a column, and its condition.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct FilterChoices {
     /// Position of the column.
     pub col: usize,

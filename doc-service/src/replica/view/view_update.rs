@@ -15,7 +15,6 @@ use serde::Serialize;
 use shared::limits::{
     SHEET_SHOWN_CHARS_MAX, SHEET_SHOWN_NAMES_MAX, SHEET_SIZE_RUNS_MAX, SHEET_VIEW_CELLS_MAX,
 };
-use ts_rs::TS;
 
 use super::charts::ShownChart;
 use super::client;
@@ -23,8 +22,8 @@ pub use super::shown_cell::ShownCell;
 use super::tables::TableNews;
 
 /// One message.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ViewUpdate {
     /// All sheets, in order.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,7 +39,7 @@ pub struct ViewUpdate {
     pub used: Option<[usize; 2]>,
     /// Visible cells that have changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<_>")]
+    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub cells: Vec<ShownCell>,
     /// The notes on visible cells. If they are missing in a message with `view`, there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -56,7 +55,7 @@ pub struct ViewUpdate {
     pub tools: Option<Tools>,
     /// The number formats of the menu, as the person writes numbers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<_>")]
+    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub formats: Vec<NumberChoice>,
     /// The conditional formats of the shown sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,11 +88,11 @@ pub struct ViewUpdate {
     pub tables: TableNews,
     /// Progress of the person's actions.
     #[serde(flatten)]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     pub progress: Option<Progress>,
     /// Reasons of refusals.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<_>")]
+    #[cfg_attr(test, ts(as = "Option<_>"))]
     pub notes: Vec<ShownNotice>,
     /// Copied cells, for the clipboard.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -111,7 +110,8 @@ pub struct ViewUpdate {
 }
 
 /// An open formula with the current addresses of its cells.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct FollowedDraft {
     /// The text that the browser sent. If the person has typed on, the browser asks again.
     pub sent: String,
@@ -126,8 +126,8 @@ pub struct FollowedDraft {
 }
 
 /// A sheet among the tabs.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct Tab {
     /// Its settings, unless they are the usual ones.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -139,7 +139,8 @@ pub struct Tab {
 }
 
 /// A name for cells or a formula.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownName {
     /// The name.
     pub name: String,
@@ -148,7 +149,8 @@ pub struct ShownName {
 }
 
 /// The visible part of a sheet.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct View {
     /// Id of the sheet.
     pub sheet: String,
@@ -168,8 +170,8 @@ pub struct View {
 }
 
 /// A number format of the menu.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct NumberChoice {
     /// Its name.
     pub choice: Choice,
@@ -181,8 +183,8 @@ pub struct NumberChoice {
 }
 
 /// A conditional format.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownRule {
     /// Its id.
     pub id: String,
@@ -198,7 +200,8 @@ pub struct ShownRule {
 }
 
 /// Sizes of rows and columns.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Sizes {
     /// Sizes of the rows.
     pub rows: AxisSizes,
@@ -207,7 +210,8 @@ pub struct Sizes {
 }
 
 /// Sizes of the lines of one axis.
-#[derive(Debug, Clone, PartialEq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct AxisSizes {
     /// Number of lines.
     pub count: usize,
@@ -218,8 +222,8 @@ pub struct AxisSizes {
 }
 
 /// Content of a cell.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct Content {
     /// Id of its sheet.
     pub sheet: String,
@@ -238,7 +242,8 @@ pub struct Content {
 }
 
 /// The list of a cell.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownValidation {
     /// Each word as it is shown, and as it is typed.
     pub words: Vec<[String; 2]>,
@@ -249,7 +254,8 @@ pub struct ShownValidation {
 }
 
 /// The note on a cell.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct CellNote {
     /// Its row and column.
     pub at: [usize; 2],
@@ -258,7 +264,8 @@ pub struct CellNote {
 }
 
 /// Summary of the numbers in a selection, as the person writes numbers. Without numbers, `count` is 0.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Summary {
     /// Their sum.
     pub sum: String,
@@ -269,8 +276,8 @@ pub struct Summary {
 }
 
 /// Another person.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
-#[ts(optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownPerson {
     /// Name.
     pub name: String,
@@ -282,7 +289,8 @@ pub struct ShownPerson {
 }
 
 /// Progress of a person's actions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Progress {
     /// Number of the last action that was carried out or refused.
     pub done: u64,
@@ -299,7 +307,8 @@ pub struct Progress {
 }
 
 /// Reason of a refusal.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownNotice {
     /// Number of the refused action.
     pub n: u64,
@@ -310,7 +319,8 @@ pub struct ShownNotice {
 }
 
 /// Copied cells in the forms of a clipboard.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Forms {
     /// Number of the request.
     pub n: u64,
@@ -320,7 +330,7 @@ pub struct Forms {
     pub html: String,
     /// The pages for a printer as SVG, if they were asked for instead.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<_>", optional)]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub pages: Vec<String>,
 }
 

@@ -6,7 +6,8 @@ use rustidocs_runtime::time::Duration;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use shared::resp::Value;
-use similar::{DiffTag, TextDiff};
+use similar::algorithms::{Capture, Compact, Replace, myers};
+use similar::{DiffOp, DiffTag};
 
 /// Time for which a change is kept.
 pub const KEPT: Duration = Duration::from_secs(10 * 60);
@@ -98,19 +99,40 @@ pub fn hunks(before: &str, after: &str) -> Vec<Hunk> {
     if old.len() + new.len() > DIFF_BYTES_MAX {
         return replaced(head, old, new).into_iter().collect();
     }
-    let diff = TextDiff::configure().timeout(DIFF_DEADLINE).diff_words(old, new);
+    let (old_words, new_words) = (words(old), words(new));
     let (mut at, mut found) = (head, Vec::new());
-    for operation in diff.ops() {
-        let bytes = |word: Option<&str>| word.map_or(0, str::len);
+    for operation in diff(&old_words, &new_words) {
+        let bytes = |words: &[&str]| words.iter().map(|word| word.len()).sum();
         let (gone, came);
-        (gone, old) = old.split_at(operation.old_range().map(|word| bytes(diff.old_slice(word))).sum());
-        (came, new) = new.split_at(operation.new_range().map(|word| bytes(diff.new_slice(word))).sum());
+        (gone, old) = old.split_at(bytes(old_words.get(operation.old_range()).unwrap_or_default()));
+        (came, new) = new.split_at(bytes(new_words.get(operation.new_range()).unwrap_or_default()));
         if operation.tag() != DiffTag::Equal {
             found.extend(replaced(at, gone, came));
         }
         at += came.len();
     }
     found
+}
+
+/// Splits a text into words and the runs of whitespace between them.
+fn words(mut text: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    while !text.is_empty() {
+        let is_space = text.starts_with(char::is_whitespace);
+        let end = text.find(|c: char| c.is_whitespace() != is_space).unwrap_or(text.len());
+        words.push(&text[..end]);
+        text = &text[end..];
+    }
+    words
+}
+
+/// Calls Myers' algorithm directly. `TextDiff` would instantiate it 62 times, which was 9 % of this crate's
+/// code.
+fn diff(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+    let mut hook = Compact::new(Replace::new(Capture::new()), old, new);
+    let deadline = Some(rustidocs_runtime::time::real_deadline(DIFF_DEADLINE));
+    let Ok(()) = myers::diff_deadline(&mut hook, old, 0..old.len(), new, 0..new.len(), deadline);
+    hook.into_inner().into_inner().into_ops()
 }
 
 /// Returns the hunk for one text that replaces another, without their common start and end.

@@ -23,3 +23,8 @@ pub fn now_us() -> u64 {
 pub fn uptime() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
+
+/// A deadline for libraries that read the system clock themselves. It is in real time, even in a simulation.
+pub fn real_deadline(after: Duration) -> std::time::Instant {
+    std::time::Instant::now() + after
+}
