@@ -69,6 +69,8 @@ pub fn fitted(number: f64, letters: usize, locale: &Locale) -> Option<String> {
     let usual = usual.map(|rounded| signed(number, &rounded, locale.decimal));
     let powers = ["0.####E+00", "0.###E+00", "0.##E+00", "0.#E+00", "0E+00"];
     let powers = powers.into_iter().map(|format| show(number, Some(format), locale));
+    // These formats keep the separator even if no digit follows it.
+    let powers = powers.map(|text| text.replace(&format!("{}E", locale.decimal), "E"));
     usual.chain(powers).find(|text| text.chars().count() <= letters)
 }
 
