@@ -379,15 +379,17 @@ fn a_write_at_quorum_is_one_message_to_the_replica_and_one_back() {
         said()[0] > 0 && replication(cluster.node(0), "in_sync_copies:") == "2"
     });
     assert_eq!(client.say(&format!("SET {key} warm")), "+OK");
-    let before = said();
+    let (before, mut slow) = (said(), 0);
     for number in 0..WRITES {
+        let start = Instant::now();
         assert_eq!(client.say(&format!("SET {key} {number}")), "+OK");
+        slow += u64::from(start.elapsed() >= Duration::from_millis(5));
     }
     let after = said();
     let [from_replica, from_primary] = [after[0] - before[0], after[1] - before[1]];
     println!("{WRITES} writes: {from_primary} times from the primary, {from_replica} times from its replica");
-    // Now and then, there is an additional sign of life.
-    let bounds = WRITES..=WRITES + WRITES / 5;
+    // Heartbeats add a few messages, and so does the replica's 5 ms acknowledgement timer on a busy machine.
+    let bounds = WRITES..=WRITES + WRITES / 5 + slow / 2;
     assert!(
         bounds.contains(&from_primary) && bounds.contains(&from_replica),
         "{from_primary} {from_replica}"

@@ -109,18 +109,20 @@ impl Cluster {
     /// and have a link to each running one. Messages published earlier would not reach the other nodes.
     pub fn wait_ok(&self) {
         let dead = self.nodes.iter().filter(|node| node.process().is_none()).count();
-        for node in self.nodes.iter().filter(|node| node.process().is_some()) {
-            let mut wire = node.wire();
-            let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
-            wait::until("the cluster is ok", || {
-                let info = wire.call(&["CLUSTER", "INFO"]);
-                info.as_str().is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
-            });
-            wait::until("its links stand", || {
-                let nodes = wire.call(&["CLUSTER", "NODES"]);
-                nodes.as_str().is_some_and(|nodes| nodes.matches(" disconnected").count() <= dead)
-            });
-        }
+        let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
+        let mut wires: Vec<_> =
+            self.nodes.iter().filter(|node| node.process().is_some()).map(Node::wire).collect();
+        let is_ready = |wire: &mut Wire| {
+            let (nodes, info) = (wire.call(&["CLUSTER", "NODES"]), wire.call(&["CLUSTER", "INFO"]));
+            // A node that is still suspected may yet be declared failed, which takes the cluster down again.
+            let is_unreachable = |line: &&str| line.contains(" disconnected") || line.contains("fail?");
+            nodes.as_str().is_some_and(|nodes| nodes.lines().filter(is_unreachable).count() <= dead)
+                && info
+                    .as_str()
+                    .is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
+        };
+        // All in one pass: the first node may go down again while the last one comes up.
+        wait::until("every node is ok and linked to the others", || wires.iter_mut().all(is_ready));
     }
 
     /// Adds an empty primary without slots. Returns its index.

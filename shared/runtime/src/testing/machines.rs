@@ -301,12 +301,10 @@ impl Spread {
 
     /// Blocks until every node reports that the cluster works.
     pub fn wait_ok(&self) {
-        for node in &self.nodes {
-            wait::until("the cluster is ok", || {
-                let info = node.say("CLUSTER INFO");
-                info.contains("cluster_state:ok") && info.contains("cluster_known_nodes:6")
-            });
-        }
+        wait::until("the cluster is ok", || {
+            let mut infos = self.nodes.iter().map(|node| node.say("CLUSTER INFO"));
+            infos.all(|info| info.contains("cluster_state:ok") && info.contains("cluster_known_nodes:6"))
+        });
     }
 
     /// Blocks until every shard has two copies in sync.
