@@ -28,6 +28,15 @@ impl SheetDocument {
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id: SheetId = format!("{}-{}", base36(client), base36(u64::from(clock))).into();
         let mut edit = self.begin();
+        // If users deleted all sheets concurrently, one is shown anyway. It must not vanish now.
+        if let [only] = self.workbook.sheets() {
+            let only = only.id().clone();
+            self.without_undo(|document| {
+                document.change(&mut edit, |txn, sheets| {
+                    read::part(txn, sheets, &only).and_then(|sheet| sheet.remove(txn, key::DELETED));
+                })
+            })?;
+        }
         self.change(&mut edit, |txn, sheets| make_sheet(txn, sheets, &id, &name, order))?;
         self.undo_stacks.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
         Ok((id, edit))
