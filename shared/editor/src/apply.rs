@@ -33,6 +33,21 @@ pub fn apply(
     user: &mut User,
     command: Command,
 ) -> Result<Outcome, Refusal> {
+    // For a script, one command is one undo step.
+    let is_script = matches!(command.operation, Operation::SetValues { .. } | Operation::AppendRows { .. });
+    let outcome = dispatch(document, values, user, command)?;
+    if !is_script && !outcome.edit.extended_totals.is_empty() {
+        document.separate_extension();
+    }
+    Ok(outcome)
+}
+
+fn dispatch(
+    document: &mut SheetDocument,
+    values: &Values,
+    user: &mut User,
+    command: Command,
+) -> Result<Outcome, Refusal> {
     let Command { sheet, operation } = command;
     if operation.is_edit() && !user.may_write() {
         return Err(Refusal::ReadOnly);
@@ -180,7 +195,9 @@ pub fn apply(
         }
         Operation::DeleteChart { chart } => Action::Chart(ChartAction::Delete(chart)),
     };
-    Ok(Outcome { notices, ..act(document, user, &sheet, &action)? })
+    let mut outcome = act(document, user, &sheet, &action)?;
+    outcome.notices.extend(notices);
+    Ok(outcome)
 }
 
 /// Makes the edit of an action, if the user may.

@@ -37,6 +37,8 @@ pub enum Notice {
     Emptied(usize),
     /// The text is not in the cell's drop-down list, but was entered.
     Unlisted,
+    /// The total in this cell was extended to include a new value. Of several totals, it is the first.
+    Extended(Position),
     /// A text was replaced.
     Replaced {
         /// Number of changed cells.
@@ -146,7 +148,8 @@ impl Refusal {
 
 impl From<Edit> for Outcome {
     fn from(edit: Edit) -> Outcome {
-        let notices = edit.is_partial.then_some(Notice::Partial).into_iter().collect();
+        let extended = edit.extended_totals.first().copied().map(Notice::Extended);
+        let notices = edit.is_partial.then_some(Notice::Partial).into_iter().chain(extended).collect();
         Outcome { edit, notices, ..Outcome::default() }
     }
 }

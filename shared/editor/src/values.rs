@@ -75,12 +75,9 @@ pub(crate) fn enter(
         Some(_) => document.enter_values(sheet, &typed, exact)?,
         None => document.add_rows(sheet, new_rows, &typed, exact)?,
     };
-    Ok(Outcome {
-        edit,
-        notices,
-        selection: Some(CellRange::between(first, last).into()),
-        ..Outcome::default()
-    })
+    let mut outcome = Outcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
+    outcome.notices.extend(notices);
+    Ok(outcome)
 }
 
 /// Checks a value before anything is changed.

@@ -16,8 +16,11 @@
 //! If an id is in `rows` or `cols` twice, its first position counts. The ids `r0`, `r1`… (`c0`, `c1`…) that
 //! are missing there come after all others. The attribute `/z` marks the last frozen line. `/f` and `/q`
 //! belong to filters, see [`data::filter`], and `/g` to groups, see [`grid::outline`].
-//! In `fmt`, the keys `"<rowId>:*"`,
-//! `"*:<colId>"` and `"*:*"` are the styles of a row, of a column and of the whole sheet.
+//! The array `rows` lists *slots*. Which row is in which slot follows from the attributes `/s` and `/k`, see
+//! [`grid::sort_log`]. The attribute `/e` extends ranges.
+//!
+//! In `fmt`, the keys `"<rowId>:*"`, `"*:<colId>"` and `"*:*"` are the styles of a row, of a column and of
+//! the whole sheet.
 //!
 //! The root `names` maps names to formulas. Formulas refer to ids, see [`crate::formula`]. Each cell is one
 //! register in which the last write wins. The values of formulas are computed by every peer and are never

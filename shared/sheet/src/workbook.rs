@@ -1,5 +1,6 @@
 //! The data of a sheet document: sheets, lines, cells, styles. It can be read without the merge engine.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -14,10 +15,12 @@ use crate::data::filter::OwnFilter;
 use crate::data::notes::Note;
 use crate::data::validation::DataValidation;
 use crate::formula;
+use crate::grid::anchor;
 use crate::grid::cell::Cell;
 use crate::grid::cell_map::{CellKey, CellMap};
 use crate::grid::dimension::{Axis, Dimension, DimensionKey};
 use crate::grid::merged::Merges;
+use crate::grid::permutation::Arrangement;
 use crate::grid::range::{CellRange, Position};
 use crate::style::cache::ParsedStyles;
 use crate::style::rules::{Kept, RepeatedValues, StoredRule};
@@ -76,6 +79,8 @@ pub struct Sheet {
     pub(super) charts: BTreeMap<String, super::Chart>,
     /// The tables at their current positions. They are stored among the names.
     pub(super) tables: Vec<super::Table>,
+    /// The growth tags that are stored with the tables, by table name.
+    pub(super) table_tags: BTreeMap<String, String>,
     pub(super) properties: super::SheetProperties,
 }
 
@@ -231,6 +236,7 @@ impl Sheet {
             own_filter: None,
             charts: BTreeMap::new(),
             tables: Vec::new(),
+            table_tags: BTreeMap::new(),
             properties: super::SheetProperties::default(),
         }
     }
@@ -404,9 +410,47 @@ impl Sheet {
         self.forget_found(None);
     }
 
-    /// Returns the range between two corners. Deleted rows and columns do not count.
+    /// Returns the cell that is stored under these ids.
+    pub(super) fn intern_cell(&mut self, row: &str, col: &str) -> CellKey {
+        let stored = self.rows.intern(row);
+        CellKey { row: self.rows.arrangement().shown_row(stored, col), col: self.cols.intern(col) }
+    }
+
+    /// Returns the id of the row under which a cell is stored. Beside a sorted range, this is not the row
+    /// that shows the cell.
+    pub fn stored_row(&self, cell: CellKey) -> Cow<'_, str> {
+        self.rows.id(self.rows.arrangement().stored_row(cell.row, &self.cols.id(cell.col)))
+    }
+
+    /// Reassigns the cells beside sorted ranges to the rows that are now in their slots.
+    pub(super) fn follow_sorts(&mut self, before: &Arrangement) {
+        let now = self.rows.arrangement();
+        let ids = before.columns.keys().chain(now.columns.keys());
+        let columns: BTreeMap<_, _> = ids.filter_map(|id| Some((self.cols.line(id)?, id))).collect();
+        if columns.is_empty() || before == now {
+            return;
+        }
+        let moved = |key: CellKey| {
+            let id = columns.get(&key.col)?;
+            Some(CellKey { row: now.shown_row(before.stored_row(key.row, id), id), ..key })
+        };
+        self.cells.rekey(moved);
+        self.styles.rekey(moved);
+        let notes = std::mem::take(&mut self.notes).into_iter();
+        self.notes = notes.map(|(key, note)| (moved(key).unwrap_or(key), note)).collect();
+    }
+
+    /// Returns the stored form of a range outside of formulas, with an optional growth tag.
+    pub(super) fn corners(&self, range: CellRange, tag: Option<String>) -> Option<String> {
+        let [left, right] = self.cols.anchors(range.first_col, range.last_col, "")?;
+        let [top, bottom] = self.rows.anchors(range.first_row, range.last_row, &left)?;
+        let bottom = tag.map_or_else(|| bottom.to_string(), |tag| anchor::with_tag(&bottom, &tag));
+        Some(format!("{top}:{left},{bottom}:{right}"))
+    }
+
+    /// Returns the range between two stored corners. Deleted rows and columns do not count.
     pub(super) fn range_of(&self, (one, other): (CellKey, CellKey)) -> Option<CellRange> {
-        let (first_row, last_row) = self.rows.span(one.row, other.row)?;
+        let (first_row, last_row) = self.rows.anchored_span((one.row, other.row), &self.cols.id(one.col))?;
         let (first_col, last_col) = self.cols.span(one.col, other.col)?;
         Some(CellRange { first_row, first_col, last_row, last_col })
     }

@@ -13,6 +13,19 @@ pub const SHEET_COLS_MAX: usize = 1 << 14;
 /// document.
 pub const SHEET_LINES_AT_ONCE_MAX: usize = 1 << 18;
 
+/// Maximum number of sorts that a sheet replays. Editors write a checkpoint long before.
+pub const SORT_LOG_ENTRIES_MAX: usize = 256;
+
+/// Maximum number of rows that the replay of a sheet's sorts visits.
+pub const SORT_LOG_WORK_MAX: usize = 1 << 24;
+
+/// Maximum size of one sort in a document, bytes. It must fit into one message.
+pub const SORT_ENTRY_BYTES_MAX: usize = super::MESSAGE_BYTES_MAX - 1024;
+
+/// Maximum number of growth marks for one range. Each user who extends it concurrently adds one, until the
+/// next extension replaces them all.
+pub const RANGE_MARKS_MAX: usize = 1_024;
+
 /// Most cells that a warning about torn ranges names.
 pub const TORN_NAMED_MAX: usize = 3;
 

@@ -2,7 +2,7 @@
 
 use rustidocs_document::Kind;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{CellRange, Change};
+use rustidocs_sheet::{Axis, Change};
 
 use super::Client;
 use crate::OFFLINE;
@@ -118,7 +118,7 @@ fn cells_filled_offline_merge_after_a_restart() {
 }
 
 #[test]
-fn reopening_reports_a_sort_that_broke_a_range_written_offline() {
+fn reopening_reports_a_move_that_broke_a_range_written_offline() {
     let mut backend = Backend::new();
     let mut ana = Client::sheet(&backend, "Ana", "budget");
     ana.wait_saved();
@@ -131,15 +131,14 @@ fn reopening_reports_a_sort_that_broke_a_range_written_offline() {
     backend.service.start();
     let mut ben = Client::sheet(&backend, "Ben", "budget");
     ben.wait_saved();
-    ben.fill("A1", "sorted");
-    let rows = CellRange { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
-    let sort = ben.spreadsheet.sort_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap();
-    ben.send_edit(sort);
+    ben.fill("A1", "moved");
+    let moved = ben.spreadsheet.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
+    ben.send_edit(moved);
     ben.wait_saved();
 
     // Her formula is delivered while she works on something else.
     let ana = Client::text(&backend, "Ana", "other");
-    backend.wait_csv("budget", "Sheet1", "sorted\n\"\"\n0");
+    backend.wait_csv("budget", "Sheet1", "moved\n\"\"\n0");
     drop(ana);
     Client::sheet(&backend, "Ana", "budget")
         .wait_for("the warning", |ana| ana.reported.changes.contains(&Change::Torn("A5".into())));

@@ -74,6 +74,9 @@ pub struct CommandResult {
     /// True if a value was entered that is not in the list of its cell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unlisted: Option<bool>,
+    /// Address of the first total whose range was extended to include the new values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub extended: Option<String>,
     /// Number of cells that a merge has emptied.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub emptied: Option<usize>,

@@ -61,7 +61,10 @@ impl Pair<'_> {
             if is_there { name(at) } else { String::new() }
         };
         let cell = |row: &str, col: &str| {
-            let origin = || cell_origin(trace, named.id(), (row, col));
+            let origin = || {
+                let stored = find(self.new, row, col).map_or(row.into(), |(key, _)| named.stored_row(key));
+                cell_origin(trace, named.id(), (row, col), &stored)
+            };
             self.runs(row, col, values, origin, is_blame)
         };
         let row = |(place, row): &(Place, String)| RowChanges {

@@ -160,6 +160,7 @@ impl ScratchWorkbook {
             match notice {
                 Notice::Partial => result.partial = Some(true),
                 Notice::Unlisted => result.unlisted = Some(true),
+                Notice::Extended(total) => result.extended = Some(total.name()),
                 Notice::Emptied(cells) => result.emptied = Some(cells),
                 Notice::Replaced { cells, hidden } => {
                     (result.replaced, result.hidden) = (Some(cells), Some(hidden))

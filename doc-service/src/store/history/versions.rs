@@ -14,6 +14,7 @@ use rustidocs_document::update::walk::BlockKind;
 use rustidocs_document::update::{Block, Bounds, Update};
 use rustidocs_runtime::client::document::{LogEntry, LogId};
 use rustidocs_runtime::task;
+use rustidocs_sheet::grid::sort_log::SORT;
 use serde::{Deserialize, Serialize};
 use shared::limits::{PIECE_BYTES, VERSION_AUTHORS_MAX, VERSIONS_THINNED_DAYS};
 
@@ -141,7 +142,7 @@ impl Step {
             Impact::Marker(version?, label)
         } else if match kind {
             Kind::Text => deleted >= LARGE_LETTERS,
-            Kind::Sheet => deleted >= LARGE_CELLS || update.blocks.iter().any(hides),
+            Kind::Sheet => deleted >= LARGE_CELLS || update.blocks.iter().any(hides_or_sorts),
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
         } else {
@@ -151,9 +152,10 @@ impl Step {
     }
 }
 
-/// Returns true if a block marks a sheet, a row or a column as deleted. Yjs deletes nothing then.
-fn hides(block: &Block<'_>) -> bool {
-    matches!(block.kind, BlockKind::Item { key: Some(key), .. } if key == "d" || key.ends_with("/d"))
+/// Returns true if a block marks a sheet, a row or a column as deleted, or sorts rows. Yjs deletes nothing
+/// then.
+fn hides_or_sorts(block: &Block<'_>) -> bool {
+    matches!(block.kind, BlockKind::Item { key: Some(key), .. } if key == "d" || key.ends_with("/d") || key.ends_with(SORT))
 }
 
 /// Finds the versions among steps, which are in order.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rustidocs_document::people::person::PALETTE;
 use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{CellRange, SheetDocument};
+use rustidocs_sheet::{Axis, SheetDocument};
 use serde_json::{Value, json};
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX};
 use shared::protocol::Message;
@@ -108,14 +108,13 @@ async fn a_formula_gets_the_cells_that_its_author_saw_though_somebody_inserts_a_
 }
 
 #[tokio::test]
-async fn who_wrote_a_sum_is_told_when_a_sort_comes_that_did_not_know_it() {
+async fn warns_when_a_concurrent_move_tears_a_sum() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.types("A5", "=SUM(A1:A3)").await;
     let mut offline = SheetDocument::new(7).unwrap();
-    let rows = CellRange { first_row: 0, first_col: 0, last_row: 2, last_col: 0 };
     let mut ben = Ws::connect(&stage.address(), "budget").await;
-    for update in offline.sort_rows(FIRST_SHEET, rows, &[1, 2, 0]).unwrap().updates {
+    for update in offline.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap().updates {
         ben.send(&Message::Update(&update).encode()).await;
     }
     ana.wait("Ana is told", |ana| !ana.notes.is_empty()).await;

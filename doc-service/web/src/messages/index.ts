@@ -307,6 +307,7 @@ export const messages = {
     waiting: tr('Waiting for the service. What you type is kept.'),
     youTyped: (text: string) => tr('You typed: {text}', { text }),
     lost: tr('The connection was lost. Check your last action: perhaps it was not carried out.'),
+    extended: (cell: string) => tr('The total in {cell} now includes the new value. Undo to leave it out.', { cell }),
     torn: (cells: string) =>
       tr('Somebody sorted or moved rows or columns at the same time. Check the ranges in {cells}.', { cells }),
     /** By the codes of `doc-service/src/replica/view/request.rs`. */

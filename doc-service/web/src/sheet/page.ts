@@ -403,6 +403,7 @@ export class SheetPage {
 
   private refused({ n, code, words: reason }: ShownNotice): void {
     const known = messages.grid.refusals as Record<string, string>
+    if (code === 'extended') return this.say(messages.grid.extended(reason))
     if (code === 'torn') return this.say(messages.grid.torn(reason))
     if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]

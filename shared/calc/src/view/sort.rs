@@ -193,13 +193,13 @@ mod tests {
         both[1].type_into(FIRST_SHEET, at("A3"), "Dan").unwrap();
         exchange(&mut both);
         for document in &both {
-            assert_eq!(typed(document, "A1 A2 A3 A4 A5 B5"), "Name Dan Ana Ben Cem 31");
+            assert_eq!(typed(document, "A1 A2 A3 A4 A5 B5"), "Name Ana Dan Ben Cem 31");
         }
         sort(&mut both[0], "A1", &[(0, true)]);
         sort(&mut both[1], "A1", &[(1, false)]);
         exchange(&mut both);
         assert_eq!(typed(&both[0], "A2 A3 A4 A5"), typed(&both[1], "A2 A3 A4 A5"));
-        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), "Dan Cem Ben Ana", "the order of one of them");
+        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), "Ana Ben Cem Dan", "the order of one of them");
     }
 
     #[test]

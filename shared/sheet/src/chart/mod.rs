@@ -71,7 +71,7 @@ pub struct Chart {
     pub picture: Option<Picture>,
     /// The style of a text box.
     pub style: Style,
-    data: (CellKey, CellKey),
+    pub(crate) data: (CellKey, CellKey),
     at: CellKey,
 }
 
@@ -293,10 +293,7 @@ impl DataLayout {
 impl Chart {
     /// Returns the cells that it draws. `None` if all of them were deleted.
     pub fn range(&self, sheet: &Sheet) -> Option<CellRange> {
-        let (one, other) = self.data;
-        let (first_row, last_row) = sheet.rows().span(one.row, other.row)?;
-        let (first_col, last_col) = sheet.cols().span(one.col, other.col)?;
-        Some(CellRange { first_row, first_col, last_row, last_col })
+        sheet.range_of(self.data)
     }
 
     /// Returns the cell at its upper left corner. If its row or column was deleted, the next one counts.
@@ -305,7 +302,8 @@ impl Chart {
             let last = lines.len().saturating_sub(1);
             lines.at(last).and_then(|end| lines.span(line, end)).map_or(last, |(first, _)| first)
         };
-        Position { row: position(sheet.rows(), self.at.row), col: position(sheet.cols(), self.at.col) }
+        let row = sheet.rows.arrangement().shown_row(self.at.row, &sheet.cols.id(self.at.col));
+        Position { row: position(sheet.rows(), row), col: position(sheet.cols(), self.at.col) }
     }
 
     /// Reads a chart from its properties.

@@ -63,7 +63,7 @@ pub(crate) fn read<T: ReadTxn>(txn: &T, notes: &MapRef, workbook: &mut Workbook)
             && author.chars().count() <= NAME_CHARS_MAX
             && let Some(sheet) = workbook.sheet_mut(id)
         {
-            let cell = CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) };
+            let cell = sheet.intern_cell(row, col);
             sheet.notes.entry(cell).or_default().insert(author.to_owned(), text);
         }
     }

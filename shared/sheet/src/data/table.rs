@@ -6,8 +6,10 @@
 
 use std::collections::HashSet;
 
+use crate::formula::references::refer_with_tag;
 use crate::formula::scan::{Piece, scan};
 use crate::formula::stored;
+use crate::grid::anchor;
 use crate::style::{Border, BorderLine, Borders, mixed, rgb};
 use crate::{Cell, CellRange, Sheet, Style, Workbook, format, formula};
 
@@ -49,10 +51,21 @@ impl Table {
         Some(self.range.first_col + self.columns.iter().position(is_same)?)
     }
 
+    /// Returns true if a range spans all its data rows in some column, with or without the heading.
+    pub(crate) fn is_covered_by(&self, range: CellRange) -> bool {
+        self.data().is_some_and(|data| {
+            range.touches(&data)
+                && range.last_row == data.last_row
+                && (self.range.first_row..=data.first_row).contains(&range.first_row)
+        })
+    }
+
     /// Returns the formula of its name, in stored form.
-    pub(crate) fn stored(&self, sheet: &Sheet) -> Option<String> {
-        let (cells, totals) =
-            (formula::refer(sheet, self.range, true, true)?, if self.has_totals { "TRUE" } else { "FALSE" });
+    pub(crate) fn stored(&self, sheet: &Sheet, tag: &str) -> Option<String> {
+        let (cells, totals) = (
+            refer_with_tag(sheet, self.range, true, true, Some(tag))?,
+            if self.has_totals { "TRUE" } else { "FALSE" },
+        );
         let plain = |text: &str| text.replace(|c: char| !c.is_alphanumeric() && c != '#', "");
         Some(format!("{START}{cells},{totals},\"{}\",\"{}\")", plain(&self.style), plain(&self.color)))
     }
@@ -136,6 +149,23 @@ impl Sheet {
         &self.tables
     }
 
+    /// Returns the tag of the ranges that grow with a table.
+    pub(crate) fn table_tag(&self, table: &Table) -> String {
+        self.table_tags.get(&table.name).cloned().unwrap_or_else(|| self.new_table_tag(table.range))
+    }
+
+    pub(crate) fn new_table_tag(&self, range: CellRange) -> String {
+        let corners =
+            self.corners(CellRange { last_col: range.first_col, ..range }, None).unwrap_or_default();
+        self.rows.unused_tag(corners.replace([':', ','], "."))
+    }
+
+    /// Returns the tag for a new range of several rows, if it covers a whole table column.
+    pub(crate) fn growth_tag(&self, range: CellRange) -> Option<String> {
+        let table = self.tables.iter().find(|table| range.rows() > 1 && table.is_covered_by(range))?;
+        Some(self.table_tag(table))
+    }
+
     /// Returns the style that a table gives to a cell. It is weaker than the cell's own one.
     pub fn table_style(&self, (row, col): (usize, usize)) -> Option<Style> {
         self.tables.iter().find(|table| table.range.contains((row, col)))?.style_of(row)
@@ -176,9 +206,17 @@ impl Workbook {
         let all = self.names.iter().filter_map(|(name, text)| Table::read(name, text, self));
         let all: Vec<_> =
             all.take(shared::limits::TABLES_MAX).map(|(sheet, table)| (sheet.id.clone(), table)).collect();
-        self.sheets_mut().iter_mut().for_each(|sheet| sheet.tables.clear());
+        for sheet in self.sheets_mut() {
+            sheet.tables.clear();
+            sheet.table_tags.clear();
+        }
         for (id, table) in all {
-            self.sheet_mut(&id).into_iter().for_each(|sheet| sheet.tables.push(table.clone()));
+            let tag =
+                self.names.get(&table.name).and_then(|stored| anchor::tags(stored).next()).map(str::to_owned);
+            if let Some(sheet) = self.sheet_mut(&id) {
+                sheet.table_tags.extend(tag.map(|tag| (table.name.clone(), tag)));
+                sheet.tables.push(table);
+            }
         }
     }
 }

@@ -65,14 +65,14 @@ impl Workbook {
             && !self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
     }
 
-    /// Returns the totals below an amount that end above it, each with a formula that includes it. Between
+    /// Returns the totals below an amount that end above it and should include it. Between
     /// their end and the amount, all cells must be `new` or empty: older ones were left out on purpose.
-    pub(crate) fn extended_totals(
+    pub(crate) fn totals_to_extend(
         &self,
         sheet: &Sheet,
         entry: Position,
         new: &BTreeSet<Position>,
-    ) -> Vec<(Position, String)> {
+    ) -> Vec<Position> {
         let column = CellRange { first_row: 0, ..CellRange::cell(entry) };
         let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
         let is_old = |at: &Position| is_filled(at) && !new.contains(at);
@@ -86,7 +86,7 @@ impl Workbook {
         let with_entry = |total: Position| {
             let above = (0..entry.row).rev().map(|row| Position { row, ..entry });
             let last_old = above.skip_while(|at| new.contains(at)).take(GAP_ROWS_MAX).find(is_old)?;
-            Some((total, extended(&self.formula_at(sheet, total)?, last_old.row..entry.row)?))
+            extended(&self.formula_at(sheet, total)?, last_old.row..entry.row).map(|_| total)
         };
         let below = (1..=TOTAL_ROWS_MAX).map(|rows| Position { row: entry.row + rows, ..entry });
         below

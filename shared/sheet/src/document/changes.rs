@@ -3,6 +3,7 @@
 use shared::messages::msgid;
 
 use crate::grid::cell_map::CellKey;
+use crate::grid::range::Position;
 use crate::workbook::SheetId;
 
 /// Words for [`Change::Reordered`].
@@ -24,10 +25,10 @@ pub enum Change {
     Sheets,
     /// Rows or columns of a sheet were added, removed, moved or restyled.
     Dimension(SheetId),
-    /// Two people gave a new order to the same lines at the same time. The order of one of them remains, and
-    /// ranges in formulas may have lost some of these lines.
+    /// Two users moved the same lines concurrently, so ranges may have lost some of them. Or a sort that
+    /// rewrote running totals overlapped with a concurrent change of the order.
     Reordered(SheetId),
-    /// Somebody gave a new order to lines without knowing all edits, and ranges have other lines now. The
+    /// A user moved lines without knowing all edits, and ranges have other lines now. The
     /// text has the first cells and names with such a range: `B9, C9`.
     Torn(String),
     /// These cells have new content.
@@ -60,6 +61,8 @@ pub struct Edit {
     pub changes: Vec<Change>,
     /// True if undo or redo has left something as it is, because others have worked on it since.
     pub is_partial: bool,
+    /// The totals whose ranges were extended to include new values.
+    pub extended_totals: Vec<Position>,
 }
 
 impl Edit {
@@ -67,6 +70,7 @@ impl Edit {
     pub fn extend(&mut self, later: Edit) {
         self.updates.extend(later.updates);
         self.changes.extend(later.changes);
+        self.extended_totals.extend(later.extended_totals);
         self.is_partial |= later.is_partial;
     }
 

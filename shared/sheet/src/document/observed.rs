@@ -210,6 +210,8 @@ impl TouchedSheet {
         let axes = [(Axis::Row, self.rows, self.row_attributes), (Axis::Col, self.cols, self.col_attributes)];
         let lines =
             axes.iter().any(|(_, order, attributes)| *order != OrderChange::None || !attributes.is_empty());
+        let (arrangement, conflicts) =
+            (lines.then(|| sheet.rows.arrangement().clone()), sheet.rows.sorts.conflicts);
         for (axis, order, attributes) in axes {
             let dimension = if axis == Axis::Row { &mut sheet.rows } else { &mut sheet.cols };
             let is_followed = match order {
@@ -224,8 +226,10 @@ impl TouchedSheet {
                 read::read_attributes(txn, map, sheet, axis, &keys);
             }
         }
-        if lines {
+        if let Some(before) = arrangement {
+            sheet.follow_sorts(&before);
             changes.push(Change::Dimension(id.clone()));
+            changes.extend((sheet.rows.sorts.conflicts > conflicts).then(|| Change::Reordered(id.clone())));
         }
         let (has_cells, has_styles) = (!self.cells.is_empty(), !self.styles.is_empty());
         // `None` if whole rows or columns have changed.

@@ -15,9 +15,11 @@ use yrs::branch::{Branch, BranchID};
 use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn};
 
 use crate::data::{notes, validation};
+use crate::grid::anchor::MARK;
 use crate::grid::cell::Cell;
 use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
+use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::key;
 use crate::style::rules::{self, Entry, Kept};
 use crate::workbook::{Sheet, SheetId, Workbook};
@@ -188,6 +190,15 @@ fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
         let collapsed = if let Some(Out::Any(Any::Bool(flag))) = value { Some(*flag) } else { None };
         return lines.outline.set(ends, collapsed);
     }
+    if key.ends_with(SORT) || key.ends_with(HOLD) {
+        let entry =
+            text(value.cloned()).and_then(|json| serde_json::from_str::<LogEntry<String>>(&json).ok());
+        let entry = entry.map(|entry| entry.map(|id| lines.intern(&id)));
+        return Arc::make_mut(&mut lines.sorts).set(key, entry);
+    }
+    if key.ends_with(MARK) {
+        return lines.set_mark(id, value.map(|value| flag(Some(value.clone()))));
+    }
     let line = lines.intern(id);
     match name {
         "z" => return lines.set_frozen(line, flag(value.cloned())),
@@ -244,7 +255,7 @@ pub(crate) fn read_cells<T: ReadTxn>(
 
 fn take_cell(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
     let (row, col) = key.split_once(':')?;
-    let key = CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) };
+    let key = sheet.intern_cell(row, col);
     let cell = value.as_ref().and_then(Cell::from_shared).filter(|cell| match cell {
         Cell::Text(text) => text.len() <= CELL_TEXT_BYTES_MAX,
         Cell::Formula(formula) => formula.len() <= FORMULA_STORED_BYTES_MAX,
@@ -317,7 +328,7 @@ fn take_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKe
             None
         }
         (row, col) => {
-            let key = CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) };
+            let key = sheet.intern_cell(row, col);
             match style {
                 Some(style) if sheet.styles.len() < SHEET_CELLS_MAX || sheet.styles.contains_key(&key) => {
                     sheet.styles.insert(key, style)

@@ -1,10 +1,10 @@
-//! Finds the ranges that a sort or a move of somebody else has torn.
+//! Finds the ranges that another user's move of rows or columns has torn.
 //!
 //! A range is stored as the ids of its first and last line. Whoever changes the order of lines gives new ends
 //! to all ranges that they know. They do not know what others write at the same time, or offline:
 //!
 //! - A range that was written meanwhile keeps its old ends, and has other lines between them.
-//! - A line that was inserted meanwhile is not sorted, and ends up outside of the range.
+//! - A line that was inserted meanwhile is not moved, and ends up outside of the range.
 //!
 //! Every replica that had such an edit before the new order came can see this. That includes the one where
 //! the edit was made.
@@ -65,10 +65,17 @@ impl NewOrder {
     }
 
     /// Returns the warnings for people, when all updates are there.
-    pub(crate) fn warnings(&self, now: &Workbook) -> Vec<Change> {
+    pub(crate) fn warnings(mut self, now: &Workbook) -> Vec<Change> {
         let twice: Vec<Change> = self.repeating(now).cloned().map(Change::Reordered).collect();
         if !twice.is_empty() {
             return twice;
+        }
+        // A sort that arrived together with the move tears nothing, and must not count as a difference.
+        for before in self.before.sheets_mut() {
+            if let Some(now) = now.sheet(before.id()) {
+                before.rows.sorts = now.rows.sorts.clone();
+                before.rows.update_shown();
+            }
         }
         let mut names = self.torn(now);
         if names.len() > TORN_NAMED_MAX {
@@ -168,7 +175,8 @@ impl<'a> Ranks<'a> {
 
     /// Returns the ranks of the lines in a range.
     fn between(&self, [one, other]: [StoredPart<'_>; 2]) -> Option<Range<usize>> {
-        let (first, last) = self.lines.span(self.lines.line(one.id)?, self.lines.line(other.id)?)?;
+        let [one, other] = self.lines.resolve(one.id, other.id, "")?;
+        let (first, last) = self.lines.span(one, other)?;
         Some(self.before(first)..self.before(last + 1))
     }
 }
@@ -197,7 +205,8 @@ impl<'a> Move<'a> {
         now: &'a Dimension,
         ids: &[Arc<str>],
     ) -> Option<Move<'a>> {
-        let placed: BTreeSet<DimensionKey> = ids.iter().filter_map(|id| now.line(id)).collect();
+        let placed: BTreeSet<DimensionKey> =
+            ids.iter().filter_map(|id| Some(now.arrangement().rows.row(now.line(id)?))).collect();
         let (before, now) = (Ranks::new(before, now, &placed), Ranks::new(now, before, &placed));
         // Only these and their neighbours are looked at. A million lines may lie between two of them.
         let mut ranks: Vec<usize> = placed.iter().filter_map(|line| before.of(*line)).collect();
@@ -229,13 +238,14 @@ impl<'a> Move<'a> {
         }
         let own = home.filter(|home| home.sheet == self.sheet);
         let own = own.and_then(|home| self.distance(home.lines[usize::from(self.axis == Axis::Col)]));
-        let has_left = |end: StoredPart<'_>| {
-            let distance = self.now.lines.line(end.id).and_then(|line| self.distance(line));
-            // A sorted formula takes its references along, as in a running total.
+        let lines = self.now.lines.resolve(ends[0].id, ends[1].id, "")?;
+        let has_left = |(end, line): (StoredPart<'_>, DimensionKey)| {
+            let distance = self.distance(line);
+            // A formula that moved with the end of its range, such as a running total, is still correct.
             distance.is_some_and(|by| by != 0) && (end.absolute || distance != own)
         };
         let has_gap = self.gaps.range(before.start..).next().is_some_and(|rank| rank + 1 < before.end);
-        Some(ends == new_ends && before != now && has_gap && ends.into_iter().any(has_left))
+        Some(ends == new_ends && before != now && has_gap && ends.into_iter().zip(lines).any(has_left))
     }
 
     fn ends<'r>(&self, reference: &StoredReference<'r>) -> Option<[StoredPart<'r>; 2]> {
@@ -267,8 +277,8 @@ mod tests {
         [ana, ben]
     }
 
-    fn sort(person: &mut SheetDocument) -> Edit {
-        person.sort_rows(FIRST_SHEET, range(1, 0, 5, 1), &[2, 4, 1, 5, 3]).unwrap()
+    fn move_last_row_up(user: &mut SheetDocument) -> Edit {
+        user.move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 2).unwrap()
     }
 
     fn torn(names: &str) -> [Change; 1] {
@@ -276,13 +286,13 @@ mod tests {
     }
 
     #[test]
-    fn who_writes_a_sum_while_another_sorts_is_told_which_cell_to_check() {
-        let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A6)")]);
+    fn names_the_ranges_that_a_concurrent_row_move_tore() {
+        let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A4)")]);
         let cells = [(at(8, 1), "=SUM(A2:A6)"), (at(9, 1), "=SUM(A:A)"), (at(10, 1), "=SUM(A1:A7)+A2")];
         ben.type_all(FIRST_SHEET, &cells).unwrap();
         ben.name_formula("amounts", "=Sheet1!A2:A6").unwrap();
-        assert_eq!(warnings(&sort(&mut ana), &mut ben), torn("B9, amounts"));
-        assert_eq!(typed(&ben, range(7, 1, 8, 1)), ["=SUM(A2:A6)", "=SUM(A4:A5)"]);
+        assert_eq!(warnings(&move_last_row_up(&mut ana), &mut ben), torn("B9, amounts"));
+        assert_eq!(typed(&ben, range(7, 1, 8, 1)), ["=SUM(A2:A5)", "=SUM(A2:A3)"]);
     }
 
     #[test]
@@ -291,21 +301,9 @@ mod tests {
         let (other, _) = ben.add_sheet(Some("Totals")).unwrap();
         let cells: Vec<_> = (0..9).map(|row| (at(row, 0), "=SUM(Sheet1!A2:A6)")).collect();
         ben.type_all(&other, &cells).unwrap();
-        sort(&mut ana);
+        move_last_row_up(&mut ana);
         ana.insert_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
         assert_eq!(catch_up(&ana, &mut ben).as_slice(), torn("Totals!A1, Totals!A2, Totals!A3, …"));
-    }
-
-    #[test]
-    fn who_inserts_a_row_while_another_sorts_is_told_that_the_sum_lacks_it() {
-        let [mut ana, mut ben] = with_amounts(&[(7, "=SUM(A2:A6)")]);
-        ben.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
-        ben.type_into(FIRST_SHEET, at(3, 0), "7").unwrap();
-        assert_eq!(warnings(&sort(&mut ana), &mut ben), torn("B9"));
-        assert_eq!(
-            [typed(&ben, range(1, 0, 1, 0)), typed(&ben, range(8, 1, 8, 1))],
-            [["7"], ["=SUM(A3:A7)"]]
-        );
     }
 
     #[test]
@@ -319,10 +317,10 @@ mod tests {
     }
 
     #[test]
-    fn a_sort_that_knows_all_formulas_warns_nobody() {
+    fn a_move_that_knows_all_formulas_warns_nobody() {
         let totals = [(1, "=SUM(A$1:A2)"), (2, "=SUM(A$1:A3)"), (3, "=SUM(A$1:A4)"), (4, "=SUM(A$1:A5)")];
         let [mut ana, mut ben] = with_amounts(&[&totals[..], &[(7, "=SUM(A2:A6)+SUM(A3:A5)")]].concat());
-        assert_eq!(warnings(&sort(&mut ana), &mut ben), []);
+        assert_eq!(warnings(&move_last_row_up(&mut ana), &mut ben), []);
         assert_eq!(warnings(&ana.undo().unwrap(), &mut ben), []);
         assert_eq!(warnings(&ana.move_dimension(FIRST_SHEET, Axis::Row, 3, 1, 9).unwrap(), &mut ben), []);
     }
@@ -345,21 +343,20 @@ mod tests {
     }
 
     #[test]
-    fn a_sort_that_never_ends_is_checked_in_the_end() {
+    fn a_move_that_never_ends_is_checked_in_the_end() {
         let [mut ana, mut ben] = with_amounts(&[]);
         ben.type_into(FIRST_SHEET, at(8, 1), "=SUM(A2:A6)").unwrap();
-        let mut sorted = sort(&mut ana);
-        sorted.updates.pop();
-        assert_eq!(warnings(&sorted, &mut ben), []);
+        let mut moved = move_last_row_up(&mut ana);
+        moved.updates.pop();
+        assert_eq!(warnings(&moved, &mut ben), []);
         let later: Vec<Change> = (0..NEW_ORDER_TRANSACTIONS_MAX).flat_map(|_| ben.apply(&[]).0).collect();
         assert_eq!(later, torn("B9"));
     }
 
     #[test]
-    fn a_long_sort_that_arrives_in_pieces_is_not_taken_for_two() {
-        let [mut ana, mut ben] = with_amounts(&[(300, "=SUM(A2:A300)")]);
-        let order: Vec<usize> = (0..299).map(|row| 1 + (row * 7 + 3) % 299).collect();
-        let sorted = ana.sort_rows(FIRST_SHEET, range(1, 0, 299, 1), &order).unwrap();
-        assert_eq!(warnings(&sorted, &mut ben), []);
+    fn a_long_move_that_arrives_in_pieces_is_not_taken_for_two() {
+        let [mut ana, mut ben] = with_amounts(&[(300, "=SUM(A2:A200)")]);
+        let moved = ana.move_dimension(FIRST_SHEET, Axis::Row, 100, 200, 1).unwrap();
+        assert_eq!(warnings(&moved, &mut ben), []);
     }
 }

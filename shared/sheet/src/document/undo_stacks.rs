@@ -16,7 +16,8 @@ use shared::limits::{UNDO_ENTRIES_MAX, UNDO_STEPS_MAX};
 use yrs::types::{EntryChange, Event, PathSegment};
 use yrs::{Any, DeepObservable, MapRef, Out, TransactionMut};
 
-use crate::grid::dimension::Axis;
+use crate::grid::dimension::{Axis, DimensionKey};
+use crate::grid::sort_log::SORT;
 use crate::workbook::SheetId;
 use crate::{SHEETS, key};
 
@@ -63,6 +64,8 @@ pub(crate) struct UndoEntry {
     /// True if the action moved cells or lines. To take back a part of that would lose or mix up content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
+    /// The sheet of a sort, and its slots if there are cells beside them.
+    pub(crate) sort: Option<(SheetId, Vec<DimensionKey>)>,
 }
 
 /// The way back for one entry of a map.
@@ -80,8 +83,8 @@ pub(crate) struct Write {
 pub(crate) struct Reordering {
     pub(crate) sheet: SheetId,
     pub(crate) axis: Axis,
-    /// Ids of the first and last column, if rows were sorted.
-    pub(crate) sorted: Option<[String; 2]>,
+    /// The moved slots, if they are rows.
+    pub(crate) rows: Vec<DimensionKey>,
     pub(crate) step: ListUndoEntry,
 }
 
@@ -144,6 +147,24 @@ impl UndoStacks {
         self.moved();
         self.record(order_path(&reordering.sheet, reordering.axis), [("".into(), None)].into_iter());
         self.open.reordering = Some(reordering);
+    }
+
+    /// Records that the open step has sorted rows.
+    pub(crate) fn sorted(&mut self, sheet: &str, slots: Vec<DimensionKey>) {
+        self.moved();
+        self.record(order_path(sheet, Axis::Row), [("".into(), None)].into_iter());
+        self.open.sort = Some((sheet.into(), slots));
+    }
+
+    /// Ends the open step as two steps. The later one has the writes whose keys pass a test.
+    pub(crate) fn split_step(&mut self, is_later: impl Fn(&str) -> bool) {
+        let mut later = UndoEntry::default();
+        for (path, writes) in &mut self.open.writes {
+            later.writes.insert(path.clone(), writes.extract_if(.., |write| is_later(&write.key)).collect());
+        }
+        self.end_step();
+        self.open = later;
+        self.end_step();
     }
 
     /// Records that another replica has moved the same lines of a sheet at the same time.
@@ -224,6 +245,12 @@ impl UndoStacks {
         }
         if let Some(versions) = self.versions.get_mut(&path) {
             changes.keys().for_each(|key| _ = versions.remove(key));
+        }
+        if let [_, sheet, part] = &path[..]
+            && **part == *key::ROW_ATTRIBUTES
+            && changes.keys().any(|key| key.ends_with(SORT))
+        {
+            self.versions.remove(&order_path(sheet, Axis::Row));
         }
         // Another program may replace a whole map.
         for (key, change) in changes {

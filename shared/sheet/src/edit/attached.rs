@@ -1,23 +1,19 @@
 //! What lies on the cells of a sheet without being their content: conditional formats, charts, lists to
 //! choose from, and groups of lines. Its ranges are stored as ids of their first and last lines. When lines
-//! change their order, these two may lie anywhere. So the ranges get new ends, and so do ranges in formulas
-//! after undo.
+//! are moved, these two may lie anywhere, so the ranges get new ends.
 
 use std::sync::Arc;
 
-use shared::limits::{FORMULA_STORED_BYTES_MAX, RULE_BYTES_MAX, VALIDATION_BYTES_MAX};
+use shared::limits::{RULE_BYTES_MAX, VALIDATION_BYTES_MAX};
 use yrs::{Any, Map};
 
-use super::cells::shared_key;
 use super::charts::properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
 use crate::data::validation::{DataValidation, Source};
 use crate::document::read;
-use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
-use crate::formula::{self, REF_ERROR};
 use crate::style::rules::{Entry, KEY};
-use crate::{Cell, Change, Dimension, DimensionKey, Edit, Order, Sheet, SheetDocument, SheetId, key};
+use crate::{DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula, key};
 
 /// What lies on a sheet, by its ids.
 pub(super) struct Attached {
@@ -30,16 +26,14 @@ pub(super) struct Attached {
     lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
     /// The groups of lines, as ranges of whole lines.
     groups: Vec<(Axis, (DimensionKey, DimensionKey), CellRange)>,
+    /// True to write ranges even if they are in the right place, so that they get their growth tags.
+    reanchor: bool,
 }
 
-/// Rows that have changed their order.
-struct Moved<'a> {
-    sheet: &'a Sheet,
-    before: &'a Order,
-    /// All of them are between these positions.
-    between: (usize, usize),
-    /// The columns that went with them. The other cells kept their places.
-    cols: Option<(usize, usize)>,
+impl Attached {
+    pub(super) fn for_reanchoring(self) -> Attached {
+        Attached { reanchor: true, ..self }
+    }
 }
 
 impl SheetDocument {
@@ -70,6 +64,7 @@ impl SheetDocument {
             charts: here.charts().map(chart).collect(),
             lists: self.workbook.validations.iter().map(list).collect(),
             groups: groups(here),
+            reanchor: false,
         }
     }
 
@@ -87,7 +82,9 @@ impl SheetDocument {
             let Some(chart) = self.workbook.sheet(home).and_then(|home| home.chart(id)) else { continue };
             let (here, mut series) = (self.sheet(sheet)?, chart.series.clone());
             for (stored, range) in series.iter_mut().flat_map(|series| &mut series.cells).zip(ranges) {
-                *stored = self.led(here, stored, range.and_then(&map)).unwrap_or_else(|| stored.clone());
+                *stored = self
+                    .led(here, stored, range.and_then(&map), before.reanchor)
+                    .unwrap_or_else(|| stored.clone());
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
                 self.change(edit, |txn, sheets| {
@@ -101,10 +98,10 @@ impl SheetDocument {
         let (mut rules, mut charts, mut lists) = (Vec::new(), Vec::new(), Vec::new());
         for (id, range) in &before.rules {
             let (Some(range), Some(kept)) = (map(*range), here.kept_rules.get(id)) else { continue };
-            if here.range_of(kept.corners) == Some(range) {
+            if !before.reanchor && here.range_of(kept.corners) == Some(range) {
                 continue;
             }
-            let Some(range) = corners(here, range) else { continue };
+            let Some(range) = here.corners(range, here.growth_tag(range)) else { continue };
             let entry = Entry { range, order: kept.order, rule: kept.rule.clone() };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
@@ -113,7 +110,7 @@ impl SheetDocument {
         }
         for (id, data, place) in &before.charts {
             let Some(chart) = here.chart(id) else { continue };
-            let data = data.and_then(&map).filter(|data| chart.range(here) != Some(*data));
+            let data = data.and_then(&map).filter(|data| before.reanchor || chart.range(here) != Some(*data));
             let at = map(CellRange::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
             let at = at.filter(|at| chart.place(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
@@ -123,11 +120,11 @@ impl SheetDocument {
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
             let mut new = list.clone();
-            if let Some(stored) = self.led(here, &list.cells, cells.and_then(&map)) {
+            if let Some(stored) = self.led(here, &list.cells, cells.and_then(&map), before.reanchor) {
                 new.cells = stored;
             }
             if let Source::Cells(stored) = &list.source
-                && let Some(stored) = self.led(here, stored, words.and_then(&map))
+                && let Some(stored) = self.led(here, stored, words.and_then(&map), before.reanchor)
             {
                 new.source = Source::Cells(stored);
             }
@@ -175,10 +172,10 @@ impl SheetDocument {
                     Axis::Row => (range.first_row, range.last_row),
                     Axis::Col => (range.first_col, range.last_col),
                 };
-                if lines.span(ends.0, ends.1) == Some((first, last)) {
+                if lines.anchored_span(*ends, "") == Some((first, last)) {
                     continue;
                 }
-                if let (Some(first), Some(last)) = (lines.at(first), lines.at(last)) {
+                if let Some([first, last]) = lines.anchor_keys(first, last, "") {
                     gone.push((lines.group_key(*ends), None));
                     put.push((lines.group_key((first, last)), Some(Any::Bool(collapsed))));
                 }
@@ -191,120 +188,15 @@ impl SheetDocument {
     }
 
     /// Returns a stored reference that leads to this range. `None` if the old one does.
-    fn led(&self, here: &Sheet, stored: &str, to: Option<CellRange>) -> Option<String> {
+    fn led(&self, here: &Sheet, stored: &str, to: Option<CellRange>, reanchor: bool) -> Option<String> {
         let to = to?;
-        if formula::referred(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
+        if !reanchor && formula::referred(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
             return None;
         }
         let sign = if stored.starts_with('=') { "=" } else { "" };
         let reference = formula::refer(here, to, true, stored.contains('$'))?;
         Some(format!("{sign}{reference}"))
     }
-
-    /// Keeps ranges in their places if undo has brought back the order of their rows. Others may have written
-    /// a sum of sorted rows, and it must not lose some of them.
-    pub(super) fn keep_ranges(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        before: &Order,
-        attached: &Attached,
-        [first_col, last_col]: &[String; 2],
-    ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let Some(between) = before.difference(here.rows().order()) else { return Ok(()) };
-        let cols = here.cols().line(first_col).zip(here.cols().line(last_col));
-        let cols = cols.and_then(|(first, last)| here.cols().span(first, last));
-        let formulas = self.kept_formulas(&Moved { sheet: here, before, between, cols }, &edit.changes);
-        let has_all = |range: CellRange| range.first_row <= between.0 && between.1 <= range.last_row;
-        self.put_attached(edit, sheet, attached, |range| has_all(range).then_some(range))?;
-        formulas.into_iter().try_for_each(|(id, cells)| self.put_cells(edit, &id, cells))
-    }
-
-    /// Returns the formulas whose ranges have all moved rows, with the same range as before. Formulas that
-    /// were changed together with the order are right already. A sorted formula goes with its row, except for
-    /// ranges with `$`.
-    fn kept_formulas(&self, moved: &Moved<'_>, changes: &[Change]) -> Vec<(SheetId, Kept)> {
-        let of_sheet = |sheet: &Sheet| {
-            let id = sheet.id();
-            let is_changed = |cell| {
-                changes.iter().any(|change| match change {
-                    Change::Cells(changed, keys) => changed == id && keys.binary_search(&cell).is_ok(),
-                    _ => false,
-                })
-            };
-            let kept = sheet.cells().filter_map(|(cell, content)| {
-                let Cell::Formula(stored) = content else { return None };
-                let goes = id == moved.sheet.id() && sheet.position(cell).is_some_and(|at| moved.has(at));
-                let new = moved.formula(stored, id, goes).filter(|_| !is_changed(cell))?;
-                Some((shared_key(sheet, cell), Some(Cell::Formula(new.into()))))
-            });
-            let mut kept: Kept = kept.collect();
-            kept.sort_by(|one, other| one.0.cmp(&other.0));
-            (id.clone(), kept)
-        };
-        self.workbook.sheets().iter().map(of_sheet).filter(|(_, kept)| !kept.is_empty()).collect()
-    }
-}
-
-/// Keys of cells with their new content.
-type Kept = Vec<(Arc<str>, Option<Cell>)>;
-
-impl Moved<'_> {
-    /// Returns true if the cell at this position went with its row.
-    fn has(&self, (row, col): (usize, usize)) -> bool {
-        let is_between = |(first, last): (usize, usize), at| first <= at && at <= last;
-        is_between(self.between, row) && self.cols.is_some_and(|cols| is_between(cols, col))
-    }
-
-    /// Returns a stored formula of the sheet `home` with new ends of its ranges. `None` if nothing changes.
-    /// `goes` is true if the formula went with its row.
-    fn formula(&self, stored: &str, home: &str, goes: bool) -> Option<String> {
-        let mut changed = false;
-        let mut out = String::with_capacity(stored.len() + 16);
-        for piece in pieces(stored) {
-            match piece {
-                Piece::Text(text) => out.push_str(text),
-                Piece::Broken => out.push_str(REF_ERROR),
-                Piece::Reference(reference) => {
-                    let is_here = reference.sheet.unwrap_or(home) == &**self.sheet.id();
-                    let is_fixed = |corner: StoredCorner<'_>| corner.row.is_some_and(|row| row.absolute);
-                    let stays = !goes || is_fixed(reference.first) && reference.last.is_some_and(is_fixed);
-                    match self.ends(&reference).filter(|_| is_here && stays) {
-                        Some((first, last)) => {
-                            changed = true;
-                            let first = with_row(reference.first, &first);
-                            let last = reference.last.map(|corner| with_row(corner, &last));
-                            StoredReference { sheet: reference.sheet, first, last }.write(&mut out);
-                        }
-                        None => reference.write(&mut out),
-                    }
-                }
-            }
-        }
-        (changed && out.len() <= FORMULA_STORED_BYTES_MAX).then_some(out)
-    }
-
-    /// Returns the ids of the rows that are now at the ends of a range. `None` if the range has not all moved
-    /// rows, or if its ends are right.
-    fn ends(&self, reference: &StoredReference<'_>) -> Option<(String, String)> {
-        let rows: &Dimension = self.sheet.rows();
-        let one = rows.line(reference.first.row?.id)?;
-        let other = rows.line(reference.last?.row?.id)?;
-        let (first, last) = self.before.span(one, other)?;
-        let has_all = first <= self.between.0 && self.between.1 <= last;
-        if !has_all || rows.span(one, other) == Some((first, last)) {
-            return None;
-        }
-        let id = |at: usize| Some(rows.id(rows.at(at)?).into_owned());
-        let (first, last) = if self.before.comes_before(other, one) { (last, first) } else { (first, last) };
-        Some((id(first)?, id(last)?))
-    }
-}
-
-fn with_row<'a>(corner: StoredCorner<'a>, id: &'a str) -> StoredCorner<'a> {
-    let row = corner.row.map(|part| StoredPart { id, absolute: part.absolute });
-    StoredCorner { row, col: corner.col }
 }
 
 /// Returns the groups of lines of a sheet, as ranges of whole lines.
@@ -314,7 +206,7 @@ fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> 
     let of = |axis: Axis| {
         let lines = here.dimension(axis);
         lines.stored_groups().filter_map(move |(ends, _)| {
-            let (first, last) = lines.span(ends.0, ends.1)?;
+            let (first, last) = lines.anchored_span(ends, "")?;
             let range = match axis {
                 Axis::Row => CellRange { first_row: first, last_row: last, ..whole },
                 Axis::Col => CellRange { first_col: first, last_col: last, ..whole },
@@ -323,13 +215,6 @@ fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> 
         })
     };
     of(Axis::Row).chain(of(Axis::Col)).collect()
-}
-
-/// Returns the corners of a range as rules have them.
-fn corners(here: &Sheet, range: CellRange) -> Option<String> {
-    let one = here.key_at(range.first_row, range.first_col)?;
-    let other = here.key_at(range.last_row, range.last_col)?;
-    Some(format!("{},{}", shared_key(here, one), shared_key(here, other)))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Content of cells.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX};
@@ -102,10 +102,10 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
         // A program's value must not depend on the others in its request.
-        self.type_within(edit, sheet, typed, |texts, context| {
+        let parsed = self.parse_typed(sheet, typed, |texts, context| {
             texts.iter().map(|text| Typed::parse(text, context)).collect()
         })?;
-        self.put_contents(edit, sheet, exact)
+        self.enter_with(edit, sheet, parsed, exact)
     }
 
     /// Clears cells.
@@ -138,6 +138,15 @@ impl SheetDocument {
         typed: &[(Position, &str)],
         parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<Typed>,
     ) -> Result<(), EditError> {
+        self.enter(edit, sheet, self.parse_typed(sheet, typed, parse)?)
+    }
+
+    fn parse_typed(
+        &self,
+        sheet: &str,
+        typed: &[(Position, &str)],
+        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<Typed>,
+    ) -> Result<Vec<(Position, Typed)>, EditError> {
         if typed.len() > SHEET_CELLS_MAX || typed.iter().any(|(_, text)| text.len() > CELL_TEXT_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
@@ -149,8 +158,7 @@ impl SheetDocument {
             let is_text = !text.is_empty() && keeps_text(format);
             (*at, if is_text { Typed::Text((*text).to_owned()) } else { as_share(format, parsed) })
         });
-        let parsed = parsed.collect();
-        self.enter(edit, sheet, parsed)
+        Ok(parsed.collect())
     }
 
     /// Enters content that was typed or came from another program, with the formats in which it was written.
@@ -158,7 +166,18 @@ impl SheetDocument {
         &mut self,
         edit: &mut Edit,
         sheet: &str,
+        typed: Vec<(Position, Typed)>,
+    ) -> Result<(), EditError> {
+        self.enter_with(edit, sheet, typed, Vec::new())
+    }
+
+    /// Like [`Self::enter`]. The cells of `exact` keep their formats.
+    fn enter_with(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
         mut typed: Vec<(Position, Typed)>,
+        exact: Vec<(Position, Typed)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let all = typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.and(&other));
@@ -179,6 +198,7 @@ impl SheetDocument {
                 _ => {}
             }
         }
+        typed.extend(exact);
         self.put_entries(edit, sheet, typed)?;
         self.put_styles(edit, sheet, styles)?;
         // The formulas are read now, because the cells to which they refer may be part of the same edit.
@@ -206,7 +226,7 @@ impl SheetDocument {
                 None if typed == Typed::Nothing => continue,
                 None => return Err(EditError::Beyond),
             };
-            let cell = self.cell_of(sheet, typed)?;
+            let cell = self.cell_of(here, key, typed)?;
             if here.cells.get(&key) != cell.as_ref() {
                 filled.extend(cell.is_some().then_some(at));
                 cells.push((shared_key(here, key), cell));
@@ -229,18 +249,31 @@ impl SheetDocument {
         self.put_contents(edit, sheet, contents)?;
         let here = self.sheet(sheet)?;
         let filled = new.iter().filter(|at| here.cell_at(at.row, at.col).is_some());
-        let totals = filled.flat_map(|entry| self.workbook.extended_totals(here, *entry, &new));
-        let totals = totals.filter(|(at, _)| !replaced.contains(at));
-        self.put_contents(edit, sheet, totals.map(|(at, formula)| (at, Typed::Formula(formula))).collect())
+        let totals = filled.flat_map(|entry| {
+            self.workbook.totals_to_extend(here, *entry, &new).into_iter().map(|total| (total, entry.row))
+        });
+        // The entries are in ascending order, so the lowest one above each total remains.
+        let totals: BTreeMap<Position, usize> = totals.filter(|(at, _)| !replaced.contains(at)).collect();
+        totals.into_iter().try_for_each(|(total, row)| self.extend_total(edit, sheet, total, row))
     }
 
-    fn cell_of(&self, sheet: &str, typed: Typed) -> Result<Option<Cell>, EditError> {
+    pub(super) fn cell_of(
+        &self,
+        sheet: &Sheet,
+        key: CellKey,
+        typed: Typed,
+    ) -> Result<Option<Cell>, EditError> {
         Ok(Some(match typed {
             Typed::Nothing => return Ok(None),
             Typed::Number(number, _) => Cell::Number(number),
             Typed::Bool(value) => Cell::Bool(value),
             Typed::Text(text) => Cell::Text(text.into()),
-            Typed::Formula(text) => Cell::Formula(formula::store(&text, &self.workbook, sheet)?.into()),
+            Typed::Formula(text) => {
+                let stored = formula::store(&text, &self.workbook, sheet.id())?;
+                Cell::Formula(
+                    self.workbook.with_table_tags(&stored, Some((sheet, key))).unwrap_or(stored).into(),
+                )
+            }
         }))
     }
 
@@ -335,7 +368,12 @@ fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Opt
 /// Returns the key of a cell in the shared maps.
 pub(super) fn shared_key(sheet: &Sheet, key: CellKey) -> Arc<str> {
     let mut text = String::with_capacity(20);
-    sheet.rows.write_id(key.row, &mut text);
+    // Imports call this for millions of cells, so the common case avoids allocating ids.
+    if sheet.rows.arrangement().columns.is_empty() {
+        sheet.rows.write_id(key.row, &mut text);
+    } else {
+        text.push_str(&sheet.stored_row(key));
+    }
     text.push(':');
     sheet.cols.write_id(key.col, &mut text);
     text.into()

@@ -80,40 +80,6 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Lets the charts that drew all rows of a table end at its new last row.
-    pub(super) fn resize_charts(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        table: CellRange,
-        last_row: usize,
-    ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let grown = |range: CellRange| {
-            let has_all = range.last_row == table.last_row && range.first_row <= table.first_row + 1;
-            (has_all && range.touches(&table)).then_some(CellRange { last_row, ..range })
-        };
-        let mut changes = Vec::new();
-        for (id, chart) in here.charts() {
-            let Some(data) = chart.range(here).and_then(grown) else { continue };
-            let mut series = chart.series.clone();
-            for cells in series.iter_mut().flat_map(|series| &mut series.cells[1..]) {
-                let own = formula::referred(cells, &self.workbook).filter(|(own, _)| own.id() == here.id());
-                if let Some(longer) =
-                    own.and_then(|(_, range)| formula::refer(here, grown(range)?, true, true))
-                {
-                    *cells = longer;
-                }
-            }
-            let series = Some(series).filter(|series| *series != chart.series);
-            changes.push((
-                id.to_owned(),
-                properties(here, ChartChange { data: Some(data), series, ..ChartChange::default() })?,
-            ));
-        }
-        changes.into_iter().try_for_each(|(id, changed)| self.write_chart(edit, sheet, &id, changed))
-    }
-
     fn write_chart(
         &mut self,
         edit: &mut Edit,
@@ -180,9 +146,7 @@ fn new_chart_apart(here: &Sheet, ranges: &[CellRange]) -> Option<ChartChange> {
 /// Returns the changed properties.
 pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties, EditError> {
     let cell = |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
-    let data = change.data.map(|range| -> Result<String, EditError> {
-        Ok(format!("{},{}", cell(range.first_row, range.first_col)?, cell(range.last_row, range.last_col)?))
-    });
+    let data = change.data.map(|range| here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond));
     let pair = |[across, down]: [u32; 2]| format!("{across}x{down}");
     let all = [
         ("kind", change.kind.map(|kind| kind.word().to_owned())),

@@ -45,11 +45,10 @@ impl SheetDocument {
         let end = filled.max(self.referred(sheet, axis));
         let before = lines.at(at).filter(|_| at < end);
         let mut edit = self.begin();
-        if let Some(before) = before {
-            self.insert_before(&mut edit, sheet, axis, before, count)?;
-            if axis == Axis::Row && count > 0 {
-                self.fill_inserted(&mut edit, sheet, at, count)?;
-            }
+        match before {
+            Some(_) if axis == Axis::Row && count > 0 => self.insert_rows(&mut edit, sheet, at, count)?,
+            Some(before) => self.insert_before(&mut edit, sheet, axis, before, count)?,
+            None => {}
         }
         Ok(edit)
     }
@@ -62,6 +61,7 @@ impl SheetDocument {
         before: DimensionKey,
         count: usize,
     ) -> Result<(), EditError> {
+        let before = self.sheet(sheet)?.dimension(axis).arrangement().rows.slot(before);
         self.settle(edit, sheet, axis, before)?;
         // Each id uses one clock of this client, so no other line gets the same id.
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
@@ -104,7 +104,21 @@ impl SheetDocument {
         };
         let tables: Vec<String> =
             self.sheet(sheet)?.tables.iter().filter(loses_totals).map(|it| it.name.clone()).collect();
-        let mut edit = self.set_attribute(sheet, axis, &gone, DELETED, Some(Any::Bool(true)))?;
+        let slots = gone
+            .iter()
+            .filter(|_| axis == Axis::Row)
+            .map(|row| lines.arrangement().rows.slot(*row))
+            .collect();
+        let mut writes: Vec<_> = gone
+            .iter()
+            .map(|line| (format!("{}/{DELETED}", lines.id(*line)), Some(Any::Bool(true))))
+            .collect();
+        let mut edit = self.begin();
+        if axis == Axis::Row {
+            writes.extend(self.edge_marks(&mut edit, sheet, &gone)?);
+        }
+        self.put_attributes(&mut edit, sheet, axis, writes)?;
+        self.hold(&mut edit, sheet, slots)?;
         // Otherwise its last row would count as its totals.
         for name in tables {
             let Some((_, table)) = self.workbook.table(&name) else { continue };
@@ -198,7 +212,7 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let lines = self.sheet(sheet)?.dimension(axis);
         let key = |line: DimensionKey| format!("{}/{FROZEN}", lines.id(line));
-        let last = count.checked_sub(1).and_then(|last| lines.at(last));
+        let last = count.checked_sub(1).and_then(|last| lines.slot_at(last));
         let before = lines.frozen_ends().filter(|line| Some(*line) != last).map(|line| (key(line), None));
         let put = before.chain(last.map(|line| (key(line), Some(Any::Bool(true))))).collect();
         self.put_attributes(edit, sheet, axis, put)
@@ -212,18 +226,16 @@ impl SheetDocument {
 
     /// Returns the position after the last line to which formulas refer. Ranges up to the end of the sheet do
     /// not count, because they never change.
-    fn referred(&self, sheet: &str, axis: Axis) -> usize {
+    fn referred<'a>(&'a self, sheet: &str, axis: Axis) -> usize {
         let Some(lines) = self.workbook.sheet(sheet).map(|sheet| sheet.dimension(axis)) else { return 0 };
-        let line = |corner: StoredCorner<'_>| {
-            let part = if axis == Axis::Row { corner.row } else { corner.col };
-            lines.line(part?.id)
-        };
-        let last = |reference: StoredReference<'_>| {
-            let first = line(reference.first)?;
-            let (_, last) = lines.span(first, reference.last.map_or(Some(first), line)?)?;
+        let id = |corner: StoredCorner<'a>| Some(if axis == Axis::Row { corner.row } else { corner.col }?.id);
+        let last = |reference: StoredReference<'a>| {
+            let (one, other) = (id(reference.first)?, id(reference.last.unwrap_or(reference.first))?);
+            let [one, other] = lines.resolve(one, other, reference.column())?;
+            let (_, last) = lines.span(one, other)?;
             (last + 1 < lines.len()).then_some(last + 1)
         };
-        let end = |formula: &str, of: Option<&str>| {
+        let end = |formula: &'a str, of: Option<&str>| {
             let references = stored::pieces(formula).into_iter().filter_map(|piece| match piece {
                 stored::Piece::Reference(reference) => Some(reference),
                 _ => None,
@@ -331,22 +343,9 @@ pub(super) fn put_before(txn: &mut TransactionMut<'_>, order: &ArrayRef, before:
     // All entries of these ids are removed, including duplicates. Otherwise the first remaining one would be
     // their position.
     let entries = entries_with(txn, order, &ids);
-    remove_entries(txn, order, &entries, 0);
+    remove_entries(txn, order, &entries);
     let entry = entry_of(txn, order, before).unwrap_or_else(|| order.len(txn));
     order.insert_range(txn, entry, ids);
-}
-
-/// Gives a new order to lines that are all in the shared array, before an existing one.
-pub(super) fn put_in_order(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
-    let entries = entries_with(txn, order, &ids);
-    let end = entry_of(txn, order, before).map_or(entries.len(), |entry| entry as usize);
-    // The new entries go before the last old one. When undo brings the old ones back, lines that others have
-    // inserted meanwhile are between them, and so in the same ranges.
-    let at = entries[..end].iter().rposition(|is_moved| *is_moved).unwrap_or(end);
-    let count = ids.len();
-    order.insert_range(txn, at as u32, ids);
-    remove_entries(txn, order, &entries[at..], at + count);
-    remove_entries(txn, order, &entries[..at], 0);
 }
 
 /// Returns the key of the attributes of an axis.
@@ -370,9 +369,9 @@ fn entries_with<T: ReadTxn>(txn: &T, order: &ArrayRef, ids: &[String]) -> Vec<bo
     order.iter(txn).map(is_marked).collect()
 }
 
-/// Removes those entries of the shared array that are marked. The first mark is for the entry at `start`.
-fn remove_entries(txn: &mut TransactionMut<'_>, order: &ArrayRef, marks: &[bool], start: usize) {
-    let mut end = start + marks.len();
+/// Removes those entries of the shared array that are marked.
+fn remove_entries(txn: &mut TransactionMut<'_>, order: &ArrayRef, marks: &[bool]) {
+    let mut end = marks.len();
     for run in marks.chunk_by(|one, other| one == other).rev() {
         end -= run.len();
         if run[0] {

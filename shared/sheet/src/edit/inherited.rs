@@ -9,11 +9,12 @@ use parking_lot::Mutex;
 use shared::limits::SHEET_TAKEN_FORMATS_MAX;
 
 use crate::format::{NumberFormat, NumberKind};
+use crate::formula::convert::shown;
 use crate::formula::scan::{self, scan};
-use crate::formula::stored::{Piece, StoredPart, StoredReference, pieces};
+use crate::formula::stored::{Piece, StoredReference, pieces};
 use crate::grid::address::Reference;
 use crate::grid::cell::Cell;
-use crate::{CellKey, CellRange, Dimension, Sheet, Workbook};
+use crate::{CellKey, CellRange, Sheet, Workbook};
 
 /// Stands for the first reference of a formula, and the next characters for the others. They are private-use
 /// characters, which have no meaning in formulas.
@@ -237,16 +238,7 @@ impl Sheet {
         if reference.sheet.is_some_and(|sheet| *sheet != **self.id()) {
             return None;
         }
-        let last = reference.last.unwrap_or(reference.first);
-        let span = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| match (
-            one, other,
-        ) {
-            (Some(one), Some(other)) => lines.span(lines.line(one.id)?, lines.line(other.id)?),
-            _ => Some((0, lines.len().checked_sub(1)?)),
-        };
-        let (first_row, last_row) = span(self.rows(), reference.first.row, last.row)?;
-        let (first_col, last_col) = span(self.cols(), reference.first.col, last.col)?;
-        Some(CellRange { first_row, first_col, last_row, last_col })
+        Some(CellRange::from(&shown(self, reference)?))
     }
 }
 

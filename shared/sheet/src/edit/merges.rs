@@ -55,17 +55,19 @@ impl SheetDocument {
         let new = Merges::new(ranges.iter().copied());
         self.unmerge_those(edit, sheet, |old| new.touching(old).next().is_some())?;
         let here = self.sheet(sheet)?;
-        let corner = |row, col| Some(shared_key(here, here.key_at(row, col)?));
         let corners = |range: &CellRange| {
-            corner(range.first_row, range.first_col).zip(corner(range.last_row, range.last_col))
+            Some((
+                shared_key(here, here.key_at(range.first_row, range.first_col)?),
+                here.corners(*range, None)?,
+            ))
         };
         let corners: Vec<_> = ranges.iter().filter_map(corners).collect();
         Ok(self.change(edit, |txn, sheets| {
             let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
             // If two people merge ranges with the same first cell at the same time, one of the merges
             // remains.
-            for (one, other) in corners {
-                merges.insert(txn, &*one, format!("{one},{other}"));
+            for (key, corners) in corners {
+                merges.insert(txn, key, corners);
             }
         })?)
     }

@@ -9,12 +9,14 @@
 //! - `tables`: makes tables, and lets them grow.
 //! - `outline`: groups of lines. `undo`: takes back an action.
 //! - `attached`: what lies on cells and keeps its place when lines change their order.
-//! - `reorder`: sorts rows and moves lines. `filters`: filters for everybody. `filling`: continues series.
+//! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
+//! - `reorder`: moves lines. `filters`: filters for everybody. `filling`: continues series.
 //! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
 //! - `clipboard`: copies and pastes ranges, also from other programs. `moving`: pastes cut cells.
 //! - `imported`: fills a new document with the content of a file.
 //! - `restoring`: brings back a version. `reverting`: takes back the edits of one author.
 
+mod anchors;
 mod attached;
 mod cells;
 mod charts;
@@ -36,6 +38,7 @@ mod restoring;
 mod reverting;
 mod rules;
 mod sheets;
+mod sort;
 mod styles;
 mod tables;
 mod undo;

@@ -11,11 +11,13 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::clipboard::filled;
 use super::merges::{carried, merges_in};
-use super::{CellRange, EditError, Position};
+use super::{Axis, CellRange, EditError, Position};
 use crate::data::notes;
 use crate::data::validation::Source;
 use crate::formula::REF_ERROR;
-use crate::formula::stored::{Piece, StoredCorner, StoredPart, StoredReference, pieces};
+use crate::formula::convert::{shown, store_reference};
+use crate::formula::stored::{Piece, StoredReference, pieces};
+use crate::grid::address::{Corner, Part, Reference};
 use crate::grid::cell::Cell;
 use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument, SheetId};
 
@@ -34,8 +36,8 @@ pub(super) struct Cut {
 
 /// The target of moved cells: new ids of rows and columns by their old ids.
 struct Moved<'a> {
-    from: &'a str,
-    to: &'a str,
+    from: &'a Sheet,
+    to: &'a Sheet,
     rows: HashMap<Arc<str>, Arc<str>>,
     cols: HashMap<Arc<str>, Arc<str>>,
     /// See [`Cut`].
@@ -140,17 +142,7 @@ impl SheetDocument {
         if from.id() == into.id() && stays(&rows) && stays(&cols) {
             return Ok(edit);
         }
-        let mut moved = Moved { from: &cut.sheet, to: sheet, rows, cols, whole: cut.whole };
-        if cut.whole != (false, false) {
-            let formulas =
-                self.workbook.sheets().iter().flat_map(Sheet::cells).filter_map(|(_, cell)| match cell {
-                    Cell::Formula(stored) => Some(&**stored),
-                    _ => None,
-                });
-            formulas
-                .chain(self.workbook.names.values().map(String::as_str))
-                .for_each(|stored| moved.reach(stored, from, into));
-        }
+        let moved = Moved { from, to: into, rows, cols, whole: cut.whole };
 
         let keys = cut.keys(from);
         let mut arrivals: Vec<Arrival> = Vec::with_capacity(keys.len());
@@ -255,8 +247,8 @@ impl SheetDocument {
                 let Cell::Formula(stored) = cell else { return None };
                 let formula = moved.formula(stored, Some(id), Some(id))?;
                 let key = shared_key(sheet, key);
-                let is_moved =
-                    **id == *moved.to && taken.contains(&key) || **id == *moved.from && left.contains(&key);
+                let is_moved = id == moved.to.id() && taken.contains(&key)
+                    || id == moved.from.id() && left.contains(&key);
                 (!is_moved).then(|| (key, Some(Cell::Formula(formula.into()))))
             });
             let mut follows: Vec<Arrival> = follows.collect();
@@ -268,32 +260,6 @@ impl SheetDocument {
 }
 
 impl Moved<'_> {
-    /// Adds the empty rows and columns after the last cell to which a formula refers. They move with whole
-    /// columns and rows.
-    fn reach(&mut self, stored: &str, from: &Sheet, into: &Sheet) {
-        let end = |ids: &mut HashMap<Arc<str>, Arc<str>>,
-                   from: &Dimension,
-                   into: &Dimension,
-                   part: Option<StoredPart<'_>>| {
-            let Some(part) = part.filter(|part| !ids.contains_key(part.id)) else { return };
-            let there = |line: DimensionKey| Some(Arc::from(into.id(into.at(from.position(line)?)?)));
-            let there =
-                if self.from == self.to { Some(part.id.into()) } else { from.line(part.id).and_then(there) };
-            ids.extend(there.map(|there| (part.id.into(), there)));
-        };
-        for piece in pieces(stored) {
-            let Piece::Reference(reference) = piece else { continue };
-            for corner in [Some(reference.first), reference.last].into_iter().flatten() {
-                if self.whole.0 {
-                    end(&mut self.rows, from.rows(), into.rows(), corner.row);
-                }
-                if self.whole.1 {
-                    end(&mut self.cols, from.cols(), into.cols(), corner.col);
-                }
-            }
-        }
-    }
-
     /// Returns a stored formula with its new references, or `None` if nothing changes. `home` and `new_home`
     /// are its old and new sheet, or `None` for a name, which belongs to no sheet.
     fn formula(&self, stored: &str, home: Option<&str>, new_home: Option<&str>) -> Option<String> {
@@ -305,10 +271,18 @@ impl Moved<'_> {
                 Piece::Broken => out.push_str(REF_ERROR),
                 Piece::Reference(reference) => {
                     let sheet = reference.sheet.or(home);
-                    let followed = if sheet == Some(self.from) { self.reference(reference) } else { None };
-                    let sheet = if followed.is_some() { Some(self.to) } else { sheet };
-                    let written = followed.unwrap_or(reference);
-                    let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..written };
+                    let is_source = sheet == Some(self.from.id());
+                    if let Some(target) = is_source.then(|| self.target(&reference)).flatten() {
+                        let named = Some(&**self.to.id()).filter(|id| Some(*id) != new_home);
+                        let tag =
+                            self.to.growth_tag(CellRange::from(&target)).filter(|_| reference.is_tagged());
+                        if store_reference(&mut out, named, self.to, &target, tag.as_deref()).is_none() {
+                            out.push_str(REF_ERROR);
+                        }
+                        changed = true;
+                        continue;
+                    }
+                    let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..reference };
                     changed |= written != reference;
                     written.write(&mut out);
                 }
@@ -317,24 +291,23 @@ impl Moved<'_> {
         changed.then_some(out)
     }
 
-    /// Returns the new reference if all cells of the old one move.
-    fn reference<'a>(&'a self, reference: StoredReference<'a>) -> Option<StoredReference<'a>> {
-        fn part<'a>(
-            ids: &'a HashMap<Arc<str>, Arc<str>>,
-            whole: bool,
-            part: Option<StoredPart<'a>>,
-        ) -> Option<Option<StoredPart<'a>>> {
-            let Some(part) = part else { return whole.then_some(None) };
-            Some(Some(StoredPart { id: ids.get(part.id)?, absolute: part.absolute }))
-        }
-        let corner = |corner: StoredCorner<'a>| {
-            let row = part(&self.rows, self.whole.0, corner.row)?;
-            Some(StoredCorner { row, col: part(&self.cols, self.whole.1, corner.col)? })
+    /// Returns the new address if all cells of a reference move.
+    fn target(&self, reference: &StoredReference<'_>) -> Option<Reference> {
+        let part = |axis, part: Option<Part>| {
+            let (ids, whole) =
+                if axis == Axis::Row { (&self.rows, self.whole.0) } else { (&self.cols, self.whole.1) };
+            let Some(part) = part.filter(|_| !whole) else { return whole.then_some(part) };
+            let (from, to) = (self.from.dimension(axis), self.to.dimension(axis));
+            let new = ids.get(&*from.id(from.at(part.position)?))?;
+            Some(Some(Part { position: to.position(to.line(new)?)?, ..part }))
         };
-        let last = match reference.last {
+        let corner =
+            |old: Corner| Some(Corner { row: part(Axis::Row, old.row)?, col: part(Axis::Col, old.col)? });
+        let old = shown(self.from, reference)?;
+        let last = match old.last {
             Some(last) => Some(corner(last)?),
             None => None,
         };
-        Some(StoredReference { sheet: reference.sheet, first: corner(reference.first)?, last })
+        Some(Reference { first: corner(old.first)?, last })
     }
 }

@@ -38,7 +38,8 @@ impl SheetDocument {
         }
         let formula = formula::absolute(formula)?;
         let stored = formula::store(&formula, &self.workbook, sheet)?;
-        self.put_name(name, Some(with_sheet(&stored, sheet)))
+        let stored = with_sheet(&stored, sheet);
+        self.put_name(name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
     }
 
     /// Gives a name to cells.

@@ -93,7 +93,8 @@ impl SheetDocument {
         let source = match source.trim().strip_prefix('=') {
             Some(_) => {
                 let stored = formula::store(source.trim(), &self.workbook, sheet)?;
-                Source::Cells(formula::stored::with_sheet(&stored, sheet))
+                let stored = formula::stored::with_sheet(&stored, sheet);
+                Source::Cells(self.workbook.with_table_tags(&stored, None).unwrap_or(stored))
             }
             None => Source::words(source),
         };

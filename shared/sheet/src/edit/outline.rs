@@ -39,14 +39,14 @@ impl SheetDocument {
         }
         let (mut known, mut put) = (BTreeSet::new(), Vec::new());
         for (ends, _) in here.stored_groups() {
-            let Some(span) = here.span(ends.0, ends.1) else { continue };
+            let Some(span) = here.anchored_span(ends, "") else { continue };
             known.insert(span);
             if !due.contains(&span) {
                 put.push((here.group_key(ends), None));
             }
         }
         put.extend(due.difference(&known).filter_map(|(first, last)| {
-            let ends = (here.at(*first)?, here.at(*last)?);
+            let ends = here.anchor_keys(*first, *last, "")?.into();
             Some((here.group_key(ends), Some(Any::Bool(false))))
         }));
         let mut edit = self.begin();
@@ -97,8 +97,8 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?.dimension(axis);
         let others = here.stored_groups().filter(|(_, is)| *is != collapsed);
-        let meant = others.filter(|((one, other), _)| {
-            here.span(*one, *other).is_some_and(|(first, last)| is_meant(&(first..last + 1)))
+        let meant = others.filter(|(ends, _)| {
+            here.anchored_span(*ends, "").is_some_and(|(first, last)| is_meant(&(first..last + 1)))
         });
         let put = meant.map(|(ends, _)| (here.group_key(ends), Some(Any::Bool(collapsed)))).collect();
         self.put_attributes(edit, sheet, axis, put)

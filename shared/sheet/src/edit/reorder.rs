@@ -1,130 +1,27 @@
-//! Changes the order of lines: sorts rows, and moves rows and columns.
+//! Moves rows and columns. References follow them, and a range keeps its other lines.
 //!
-//! Whole rows move, by their ids. So what somebody types into a row meanwhile stays in this row. Formulas are
-//! treated as in other spreadsheets:
-//!
-//! | reference | after rows were sorted |
-//! |---|---|
-//! | of a sorted cell to its own row | to its own row |
-//! | of a sorted cell to another sorted row, without `$` | to the row at the same distance |
-//! | of all other cells, or with `$` | to the same address |
-//!
-//! When lines are moved, references follow them, and a range keeps its other lines.
-//!
-//! Two people may sort the same rows at the same time. Then the order of one of them remains. Ranges have the
-//! ids of their first and last row, and these may be those of the other order. So a sum may lose some rows.
-//! Everybody is told to check it ([`Change::Reordered`](crate::Change::Reordered)).
-//!
-//! A range of these rows that somebody writes while another person sorts them may lose some too, and so may a
-//! range into which somebody inserts a row. This person is told which cells to check
-//! ([`Change::Torn`](crate::Change::Torn)).
+//! Rows that move within a table or a summed list only trade slots, like sorted ones, which tears nothing.
+//! Any other move reorders the slots themselves, and re-anchors every range that it knows. A range that is
+//! written concurrently may lose lines; its author gets a warning ([`Change::Torn`](crate::Change::Torn)).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::Arc;
 
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
-use yrs::Map;
 
 use super::cells::shared_key;
-use super::dimensions::{put_before, put_in_order};
-use super::{Axis, CellRange, EditError, Position};
-use crate::data::notes::{self, Note};
+use super::dimensions::put_before;
+use super::{Axis, CellRange, EditError};
 use crate::entry::Typed;
 use crate::grid::address::{Corner, Part, Reference};
 use crate::grid::cell::Cell;
-use crate::style::Style;
-use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula};
+use crate::grid::sort_log::LogEntry;
+use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, Table, formula};
 
 /// Formulas as they must read after lines have changed their order.
-#[derive(Default)]
-struct Wanted {
-    cells: Vec<(SheetId, CellKey, String)>,
-    names: Vec<(String, String)>,
-}
+type Wanted = Vec<(SheetId, CellKey, String)>;
 
 impl SheetDocument {
-    /// Puts the rows of a range into another order. Each number in `order` is the current position of a row.
-    /// Cells beside the range keep their places.
-    ///
-    /// # Errors
-    ///
-    /// [`EditError::Merged`] if the rows have merged cells, [`EditError::TooLarge`] if they are too many,
-    /// [`EditError::Formula`] if a formula beside the range cannot be stored again. [`EditError::Beyond`] if
-    /// `order` does not name exactly the rows of the range, or no row follows them. Also if the sheet does
-    /// not exist or the document is broken.
-    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<Edit, EditError> {
-        if order.len() > SHEET_LINES_AT_ONCE_MAX {
-            return Err(EditError::TooLarge);
-        }
-        let here = self.sheet(sheet)?;
-        let rows = range.first_row..range.last_row + 1;
-        let mut places = vec![None; rows.len()];
-        for (n, row) in order.iter().enumerate() {
-            let place = row.checked_sub(rows.start).and_then(|at| places.get_mut(at));
-            *place.ok_or(EditError::Beyond)? = Some(rows.start + n);
-        }
-        let places: Vec<usize> = places.into_iter().collect::<Option<_>>().ok_or(EditError::Beyond)?;
-        if order.iter().copied().eq(rows.clone()) {
-            return Ok(self.begin());
-        }
-        let tears = |merged: CellRange| merged.first_row < rows.end && rows.start <= merged.last_row;
-        if here.merges().any(tears) {
-            return Err(EditError::Merged);
-        }
-        let before = here.rows.at(rows.end).ok_or(EditError::Beyond)?;
-        let id = |row: &usize| here.rows.at(*row).map(|line| here.rows.id(line).into_owned());
-        let mut ids: Vec<String> = order.iter().filter_map(id).collect();
-        // Deleted rows may come back. They stay behind the first row, and so in all ranges of these rows.
-        let others = ids.split_off(1);
-        ids.extend(deleted_between(here, range));
-        ids.extend(others);
-        let place = |row: usize| places[row - rows.start];
-        let beside = self.beside(here, range, place);
-        // After the rows have moved, nothing may be refused.
-        for (_, typed, _) in &beside {
-            if let Typed::Formula(text) = typed {
-                formula::store(text, &self.workbook, sheet)?;
-            }
-        }
-        let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
-        let all = CellRange { first_col: 0, last_col: here.cols.len().saturating_sub(1), ..range };
-        let notes = here.notes_in(all).into_iter().filter(|(at, _)| !is_sorted(&CellRange::cell(*at)));
-        let notes = notes.filter_map(|(at, note)| {
-            Some((at, shared_key(here, here.key_at(at.row, at.col)?), note.clone()))
-        });
-        let notes: Vec<(Position, Arc<str>, Note)> = notes.collect();
-        let (attached, frozen) = (self.attached(here), here.rows.frozen());
-        let wanted = self.wanted(here, |at, target| match at {
-            Some((row, col)) if rows.contains(&row) => {
-                // The cells beside the range are written again.
-                let is_sorted = (range.first_col..=range.last_col).contains(&col);
-                is_sorted.then(|| along(target, row, place(row), &rows))
-            }
-            _ => Some(Some(*target)),
-        });
-        let cols =
-            here.cols.at(range.first_col).zip(here.cols.at(range.last_col)).ok_or(EditError::Beyond)?;
-        let cols = [cols.0, cols.1].map(|col| here.cols.id(col).into_owned());
-        let next = here.rows.id(before).into_owned();
-        let mut edit = self.begin();
-        self.settle(&mut edit, sheet, Axis::Row, before)?;
-        self.reorder(&mut edit, sheet, Axis::Row, Some(cols), |txn, rows| {
-            put_in_order(txn, rows, &next, ids)
-        })?;
-        self.put_wanted(&mut edit, wanted)?;
-        // What lies on a single sorted row goes with it.
-        let stays = |at: CellRange| (at.rows() > 1 || !is_sorted(&at)).then_some(at);
-        self.put_attached(&mut edit, sheet, &attached, stays)?;
-        self.keep_frozen(&mut edit, sheet, Axis::Row, frozen)?;
-        self.put_notes(&mut edit, sheet, notes)?;
-        let looks = beside.iter().map(|(at, _, style)| (*at, style.clone())).collect();
-        self.put_looks(&mut edit, sheet, looks)?;
-        self.put_contents(&mut edit, sheet, beside.into_iter().map(|(at, typed, _)| (at, typed)).collect())?;
-        self.mark_moving(&mut edit, sheet, false)?;
-        Ok(edit)
-    }
-
     /// Keeps the number of frozen lines, although the last one may have moved.
     fn keep_frozen(
         &mut self,
@@ -137,40 +34,6 @@ impl SheetDocument {
             return Ok(());
         }
         self.freeze_within(edit, sheet, axis, count)
-    }
-
-    /// Puts notes to the cells that are at these positions now. Each has the key of the cell where it is.
-    fn put_notes(
-        &mut self,
-        edit: &mut Edit,
-        sheet: &str,
-        notes: Vec<(Position, Arc<str>, Note)>,
-    ) -> Result<(), EditError> {
-        let here = self.sheet(sheet)?;
-        let (mut gone, mut put) = (Vec::new(), BTreeMap::new());
-        for (at, old, note) in notes {
-            let Some(new) = here.key_at(at.row, at.col).map(|key| shared_key(here, key)) else { continue };
-            if new != old {
-                gone.extend(note.keys().map(|author| notes::shared_key(sheet, &old, author)));
-                put.extend(
-                    note.iter()
-                        .map(|(author, text)| (notes::shared_key(sheet, &new, author), text.to_string())),
-                );
-            }
-        }
-        gone.retain(|key| !put.contains_key(key));
-        if put.is_empty() {
-            return Ok(());
-        }
-        let map = self.notes.clone();
-        Ok(self.change(edit, |txn, _| {
-            for key in gone {
-                map.remove(txn, &key);
-            }
-            for (key, text) in put {
-                map.insert(txn, key, text);
-            }
-        })?)
     }
 
     /// Moves shown lines before the line at position `to`. Cells move with them, and formulas follow.
@@ -194,164 +57,186 @@ impl SheetDocument {
         }
         let here = self.sheet(sheet)?;
         let lines = here.dimension(axis);
-        let before = lines.at(to).ok_or(EditError::Beyond)?;
+        let moved: Vec<_> = moved.into_iter().map(|line| lines.arrangement().rows.slot(line)).collect();
+        let before = lines.slot_at(to).ok_or(EditError::Beyond)?;
         let ids: Vec<String> = moved.iter().map(|line| lines.id(*line).into_owned()).collect();
         let next = lines.id(before).into_owned();
-        let moving = Moving { from: at..at + moved.len(), to };
+        let moving = Moving { from: at..at + moved.len(), to, ..Moving::default() };
         if here.merges().any(|merged| moving.tears(axis, merged)) {
             return Err(EditError::Merged);
         }
         let (attached, frozen) = (self.attached(here), lines.frozen());
-        let wanted = self.wanted(here, |_, target| Some(Some(moving.reference(axis, target))));
+        let follow = |target: &Reference| {
+            moving.observe(CellRange::from(target));
+            Some(moving.reference(axis, target))
+        };
+        let formulas = self.workbook.sheets().iter().flat_map(|home| {
+            home.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_))).map(move |(key, _)| (home, key))
+        });
+        let wanted = self.wanted(here, formulas, |_, target| follow(target));
+        let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
+        let names = names
+            .filter_map(|(name, shown)| Some((name.to_owned(), mapped(&shown, here, false, follow)?)))
+            .collect();
+        let tables = here.tables.iter().map(|it| Table { range: moving.range(axis, it.range), ..it.clone() });
+        let tables: Vec<_> = tables.collect();
+        here.tables.iter().for_each(|table| moving.observe(table.range));
+        let rotation = moving.rotation(here).filter(|_| axis == Axis::Row);
+        let rotation = rotation.map(|entry| self.log_writes(lines, entry)).transpose()?;
         let mut edit = self.begin();
-        self.settle(&mut edit, sheet, axis, before)?;
-        self.reorder(&mut edit, sheet, axis, None, |txn, order| put_before(txn, order, &next, ids))?;
+        if let Some(writes) = rotation {
+            self.mark_moving(&mut edit, sheet, true)?;
+            self.put_attributes(&mut edit, sheet, axis, writes)?;
+            self.undo_stacks.lock().sorted(sheet, Vec::new());
+        } else {
+            let rows = if axis == Axis::Row { moved } else { Vec::new() };
+            self.settle(&mut edit, sheet, axis, before)?;
+            self.reorder(&mut edit, sheet, axis, &rows, |txn, order| put_before(txn, order, &next, ids))?;
+            self.remove_marks(&mut edit, sheet, &rows)?;
+            self.hold(&mut edit, sheet, rows)?;
+        }
+        // Tables come first, because the ranges that cover their columns get their tags.
+        for table in tables {
+            if self.workbook.table(&table.name).is_none_or(|(_, now)| now.range != table.range) {
+                let here = self.sheet(sheet)?;
+                let is_outside = |slot: &_| {
+                    here.rows
+                        .position(here.rows.arrangement().rows.row(*slot))
+                        .is_none_or(|row| !table.range.contains((row, table.range.first_col)))
+                };
+                let marks = here.rows.marks(&here.table_tag(&table)).map(|(slot, _)| slot);
+                self.remove_marks(&mut edit, sheet, &Vec::from_iter(marks.filter(is_outside)))?;
+                self.put_table(&mut edit, sheet, &table)?;
+            }
+        }
         self.put_wanted(&mut edit, wanted)?;
+        self.put_wanted_names(&mut edit, names)?;
         self.put_attached(&mut edit, sheet, &attached, |range| Some(moving.range(axis, range)))?;
         self.keep_frozen(&mut edit, sheet, axis, frozen)?;
         self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
     }
 
-    /// Returns all formulas that refer to a sheet, with new references. `map` gets the position of a formula
-    /// that is in this sheet. It returns `None` for a formula that is left out, and `Some(None)` for a
-    /// reference beyond the sheet.
-    fn wanted(
+    /// Returns those of `formulas` that refer to a sheet, with new references. `map` gets the position of a
+    /// formula that is in this sheet, and returns `None` for a reference beyond the sheet.
+    pub(super) fn wanted<'a>(
         &self,
         here: &Sheet,
-        map: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Option<Reference>>,
+        formulas: impl Iterator<Item = (&'a Sheet, CellKey)>,
+        map: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
     ) -> Wanted {
-        let mut wanted = Wanted::default();
-        let read = |shown: &str, home: bool, at: Option<(usize, usize)>| {
-            let (refers, leaves_out) = (std::cell::Cell::new(false), std::cell::Cell::new(false));
-            let text = formula::map_references(shown, |name, target| {
-                if !name.map_or(home, |name| name.to_lowercase() == here.name().to_lowercase()) {
-                    return Some(*target);
-                }
-                refers.set(true);
-                map(at, target).unwrap_or_else(|| {
-                    leaves_out.set(true);
-                    None
-                })
-            });
-            text.ok().filter(|_| refers.get() && !leaves_out.get())
-        };
-        for sheet in self.workbook.sheets() {
-            let is_home = sheet.id() == here.id();
-            for (key, _) in sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_))) {
-                let at = sheet.position(key).filter(|_| is_home);
-                if let Some(text) = read(&self.workbook.typed(sheet, key), is_home, at) {
-                    wanted.cells.push((sheet.id().clone(), key, text));
-                }
-            }
-        }
-        wanted.cells.sort_unstable();
-        let names = self
-            .workbook
-            .names()
-            .filter_map(|(name, shown)| Some((name.to_owned(), read(&shown, false, None)?)));
-        wanted.names = names.collect();
+        let wanted = formulas.filter_map(|(home, key)| {
+            let is_home = home.id() == here.id();
+            let at = home.position(key).filter(|_| is_home);
+            let text = mapped(&self.workbook.typed(home, key), here, is_home, |target| map(at, target))?;
+            Some((home.id().clone(), key, text))
+        });
+        let mut wanted: Wanted = wanted.collect();
+        wanted.sort_unstable();
         wanted
     }
 
     /// Writes those formulas that read differently now.
-    fn put_wanted(&mut self, edit: &mut Edit, wanted: Wanted) -> Result<(), EditError> {
-        for formulas in wanted.cells.chunk_by(|one, other| one.0 == other.0) {
+    pub(super) fn put_wanted(&mut self, edit: &mut Edit, wanted: Wanted) -> Result<(), EditError> {
+        for formulas in wanted.chunk_by(|one, other| one.0 == other.0) {
             let id = formulas[0].0.clone();
             let home = self.sheet(&id)?;
             let put = formulas.iter().filter(|(_, key, text)| self.workbook.typed(home, *key) != *text);
             let put = put.filter_map(|(_, key, text)| {
                 // A formula that another program wrote may be no formula here. It stays as it is.
-                let stored = formula::store(text, &self.workbook, &id).ok()?;
-                Some((shared_key(home, *key), Some(Cell::Formula(stored.into()))))
+                Some((shared_key(home, *key), self.cell_of(home, *key, Typed::Formula(text.clone())).ok()?))
             });
             let put = put.collect();
             self.put_cells(edit, &id, put)?;
         }
+        Ok(())
+    }
+
+    /// The same for defined names.
+    fn put_wanted_names(&mut self, edit: &mut Edit, names: Vec<(String, String)>) -> Result<(), EditError> {
         let shown: BTreeMap<&str, String> = self.workbook.names().collect();
-        let is_new = |(name, text): &(String, String)| shown.get(&**name) != Some(text);
-        let names = wanted.names.into_iter().filter(is_new);
-        let names =
-            names.filter_map(|(name, text)| Some((name, formula::store(&text, &self.workbook, "").ok()?)));
-        let names: Vec<(String, String)> = names.collect();
-        if names.is_empty() {
-            return Ok(());
-        }
-        let map = self.names.clone();
-        Ok(self.change(edit, |txn, _| {
-            for (name, stored) in names {
-                map.insert(txn, name, stored);
-            }
-        })?)
-    }
-
-    /// Returns what stands beside sorted cells, at the places where it stands now and where the rows take it.
-    fn beside(
-        &self,
-        here: &Sheet,
-        range: CellRange,
-        place: impl Fn(usize) -> usize,
-    ) -> Vec<(Position, Typed, Option<Style>)> {
-        let is_beside = |(row, col): &(usize, usize)| {
-            (range.first_row..=range.last_row).contains(row)
-                && !(range.first_col..=range.last_col).contains(col)
-        };
-        let keys = here.cells.keys().chain(here.styles.keys());
-        let places = keys.filter_map(|key| here.position(key)).filter(is_beside);
-        let places: BTreeSet<Position> = places
-            .flat_map(|(row, col)| [Position { row, col }, Position { row: place(row), col }])
-            .collect();
-        let content = |at: Position| {
-            let (typed, style) = self.content(here, at);
-            (at, typed, style)
-        };
-        places.into_iter().map(content).collect()
+        let names = names.into_iter().filter(|(name, text)| shown.get(&**name) != Some(text));
+        let names = names.filter_map(|(name, text)| {
+            let stored = formula::store(&text, &self.workbook, "").ok()?;
+            Some((name, self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
+        });
+        self.put_names(edit, names.collect())
     }
 }
 
-/// Returns the ids of the deleted rows between the first and the last row of a range.
-fn deleted_between(here: &Sheet, range: CellRange) -> Vec<String> {
-    let rows = &here.rows;
-    let (Some(first), Some(last)) = (rows.at(range.first_row), rows.at(range.last_row)) else {
-        return Vec::new();
-    };
-    let is_between = |row: &DimensionKey| rows.comes_before(first, *row) && rows.comes_before(*row, last);
-    let between = rows.deleted().filter(is_between);
-    between.take(SHEET_LINES_AT_ONCE_MAX).map(|row| rows.id(row).into_owned()).collect()
-}
-
-/// Returns a reference of a formula whose row moves together with other rows. `None` if it leads out of the
-/// sheet.
-fn along(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
-    if let (Some(first), Some(last)) = (target.first.row, target.last.and_then(|last| last.row)) {
-        let is_all = first.position <= rows.start && rows.end <= last.position + 1;
-        // A part of all rows stays a part of all rows. A sum up to the own row has only one `$`.
-        if is_all && first.absolute == last.absolute {
+/// Maps the references to a sheet in a typed formula. `None` if it has none.
+fn mapped(
+    typed: &str,
+    sheet: &Sheet,
+    is_home: bool,
+    map: impl Fn(&Reference) -> Option<Reference>,
+) -> Option<String> {
+    let refers = std::cell::Cell::new(false);
+    let text = formula::map_references(typed, |name, target| {
+        if !name.map_or(is_home, |name| name.to_lowercase() == sheet.name().to_lowercase()) {
             return Some(*target);
         }
-    }
-    let part = |part: Option<Part>| match part {
-        Some(part) if !part.absolute && rows.contains(&part.position) => {
-            let position = (part.position + to).checked_sub(from).filter(|at| *at < SHEET_ROWS_MAX)?;
-            Some(Some(Part { position, ..part }))
-        }
-        part => Some(part),
-    };
-    let corner = |corner: Corner| Some(Corner { row: part(corner.row)?, ..corner });
-    let last = match target.last {
-        Some(last) => Some(corner(last)?),
-        None => None,
-    };
-    Some(Reference { first: corner(target.first)?, last })
+        refers.set(true);
+        map(target)
+    });
+    text.ok().filter(|_| refers.get())
 }
 
 /// Adjacent lines that move before another one.
+#[derive(Default)]
 struct Moving {
     from: Range<usize>,
     to: usize,
+    /// True if an observed range contains all rows that change their position.
+    is_enclosed: std::cell::Cell<bool>,
+    /// True if these rows include the first or last row of such a range.
+    reaches_edge: std::cell::Cell<bool>,
+    /// True if an observed range of several rows gets another address.
+    shifts_range: std::cell::Cell<bool>,
 }
 
 impl Moving {
+    /// Returns the positions that get another line.
+    fn affected(&self) -> Range<usize> {
+        self.from.start.min(self.to)..self.from.end.max(self.to)
+    }
+
+    fn observe(&self, range: CellRange) {
+        let (rows, affected) = ((range.first_row, range.last_row), self.affected());
+        if (2..SHEET_ROWS_MAX).contains(&range.rows()) {
+            if rows.0 <= affected.start && affected.end <= rows.1 + 1 {
+                self.is_enclosed.set(true);
+                self.reaches_edge.update(|it| it || rows.0 == affected.start || affected.end == rows.1 + 1);
+            }
+            self.shifts_range.update(|it| it || self.span(rows.0, rows.1) != rows);
+        }
+    }
+
+    /// Describes the move as a sort of whole rows, if it stays within an observed range. If it also crosses
+    /// the end of a smaller range, moving the slots is safer, unless that would re-anchor the outer one.
+    fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
+        let affected = self.affected();
+        let has_merges = sheet
+            .placed_merges()
+            .iter()
+            .any(|it| it.first_row < affected.end && affected.start <= it.last_row);
+        if !self.is_enclosed.get()
+            || self.shifts_range.get() && !self.reaches_edge.get()
+            || has_merges
+            || affected.len() > SHEET_LINES_AT_ONCE_MAX
+        {
+            return None;
+        }
+        let slots: Vec<_> = affected.map(|row| sheet.rows.slot_at(row)).collect::<Option<_>>()?;
+        let mut sources = slots.clone();
+        if self.to < self.from.start {
+            sources.rotate_right(self.from.len());
+        } else {
+            sources.rotate_left(self.from.len());
+        }
+        Some(sheet.rows.sorts.sort(&slots, &sources, &BTreeSet::new()))
+    }
+
     /// Returns the position of a line afterwards.
     fn place(&self, at: usize) -> usize {
         let (from, count) = (&self.from, self.from.len());

@@ -4,18 +4,20 @@
 //! somebody has written there. Their sorts and moves go too, but only where that cannot put a cell into a
 //! wrong row.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use rustidocs_document::READ_ONLY_CLIENT;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::history::{Origin, Piece, Trace};
 use rustidocs_document::update::walk::Parent;
-use yrs::{Any, Array, Map, MapRef, TransactionMut};
+use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
 
 use super::dimensions::{DELETED, attributes, order};
 use super::undo::used_lines;
 use super::{Axis, EditError};
 use crate::document::read;
+use crate::grid::anchor;
+use crate::grid::sort_log::SORT;
 use crate::{Change, Edit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key};
 
 /// What they have done to the rows or the columns of a sheet.
@@ -29,13 +31,13 @@ struct Lines<'a> {
 }
 
 /// Returns the origin of the last change of a cell: of its content, or the deletion of its row, column or
-/// sheet.
-pub fn cell_origin(trace: &Trace<'_, '_>, sheet: &str, (row, col): (&str, &str)) -> Origin {
+/// sheet. For `stored_row`, see [`Sheet::stored_row`](crate::Sheet::stored_row).
+pub fn cell_origin(trace: &Trace<'_, '_>, sheet: &str, (row, col): (&str, &str), stored_row: &str) -> Origin {
     let Some(sheet) = trace.child(Parent::Root(SHEETS), sheet) else { return Origin::Unknown };
     let last =
         |parent, key: &str| trace.pieces(parent?, Some(key)).pop().map(|it| it.removed.unwrap_or(it.added));
     let deleted = |axis, id| last(trace.child(sheet, attributes(axis)), &format!("{id}/{DELETED}"));
-    let found = last(trace.child(sheet, key::CELLS), &format!("{row}:{col}"));
+    let found = last(trace.child(sheet, key::CELLS), &format!("{stored_row}:{col}"));
     let deletions = || [deleted(Axis::Row, row), deleted(Axis::Col, col), last(Some(sheet), key::DELETED)];
     let is_news = |origin: &Origin| matches!(origin, Origin::By(_));
     found
@@ -74,6 +76,7 @@ impl SheetDocument {
                 let revert = |txn: &mut TransactionMut<'_>, map: &MapRef, parent, kept: &[&str]| {
                     for key in trace.keys(parent).filter(|key| !kept.contains(key)) {
                         match trace.value_without(parent, key, them).map(|piece| piece?.values().pop()) {
+                            Some(Some(value)) if is_only_tagged(map.get(txn, key), &value) => {}
                             Some(Some(value)) => _ = map.insert(txn, key, value),
                             Some(None) if trace.child(parent, key).is_none() => _ = map.remove(txn, key),
                             _ => {}
@@ -126,7 +129,8 @@ impl SheetDocument {
         let Some(sheet) = self.workbook.sheet(lines.sheet).filter(|_| !lines.added.is_empty()) else {
             return Ok(());
         };
-        let (used, dimension) = (used_lines(sheet, lines.axis), sheet.dimension(lines.axis));
+        let (used, dimension) =
+            (used_lines(sheet, lines.axis, &Default::default()), sheet.dimension(lines.axis));
         let is_unused = |id: &&String| {
             dimension.line(id).is_some_and(|line| !used.contains(&line) && dimension.position(line).is_some())
         };
@@ -160,14 +164,18 @@ fn lines<'a>(
     let mut added = ids(&|piece| piece.added == them && piece.removed.is_none());
     added.retain(|id| !known.contains(id));
     let moved: HashSet<String> = ids(&|piece| piece.removed == Some(them)).into_iter().collect();
+    let is_by_others = |origin: Origin| origin != them && origin != Origin::Earlier;
+    let log = trace.child(parent, attributes(axis));
+    let sorts = log.into_iter().flat_map(|log| {
+        trace.keys(log).filter(|key| key.ends_with(SORT)).flat_map(move |key| trace.pieces(log, Some(key)))
+    });
+    let sorters = sorts.flat_map(|piece| piece.removed.into_iter().chain([piece.added]));
+    let authors: Vec<Origin> = sorters.chain(pieces.iter().filter_map(|piece| piece.removed)).collect();
+    if authors.contains(&them) && authors.into_iter().any(is_by_others) {
+        return Err(EditError::Moved);
+    }
     if moved.is_empty() {
         return Ok(Lines { sheet, axis, added, order: None });
-    }
-    let is_by_others = |origin: Origin| origin != them && origin != Origin::Earlier;
-    if pieces.iter().any(|piece| piece.removed.is_some_and(is_by_others))
-        || is_used_beside(trace, parent, &moved, them)
-    {
-        return Err(EditError::Moved);
     }
     let mut order = Vec::new();
     for piece in
@@ -179,36 +187,13 @@ fn lines<'a>(
     Ok(Lines { sheet, axis, added, order: Some(order) })
 }
 
-/// Returns true if others have written beside a range that they have sorted. Such cells kept their places by
-/// changing their rows, and would go with these rows now.
-fn is_used_beside<'a>(
-    trace: &Trace<'_, 'a>,
-    sheet: Parent<'a>,
-    moved: &HashSet<String>,
-    them: Origin,
-) -> bool {
-    let Some(cells) = trace.child(sheet, key::CELLS) else { return false };
-    let marks = trace.pieces(sheet, Some(key::MOVING));
-    let sorts: Vec<_> =
-        marks.windows(2).filter(|it| it[0].added == them && it[0].values() == [Any::Bool(true)]).collect();
-    let (mut beside, mut written) = (BTreeSet::new(), BTreeSet::new());
-    for key in trace.keys(cells) {
-        let Some((_, col)) = key.split_once(':').filter(|(row, _)| moved.contains(*row)) else { continue };
-        for piece in trace.pieces(cells, Some(key)) {
-            if sorts.iter().any(|sort| (sort[0].id..sort[1].id).contains(&piece.id)) {
-                beside.insert(col);
-            }
-            if piece
-                .removed
-                .into_iter()
-                .chain([piece.added])
-                .any(|by| matches!(by, Origin::By(_)) && by != them)
-            {
-                written.insert(col);
-            }
-        }
-    }
-    !beside.is_disjoint(&written)
+/// Returns true if a value differs from an earlier one only by growth tags. Rows that other users have added
+/// since depend on those.
+fn is_only_tagged(now: Option<Out>, earlier: &Any) -> bool {
+    let Some(Out::Any(now)) = now else { return false };
+    let now = now.to_string();
+    anchor::tags(&now).next().is_some()
+        && anchor::without_tags(&now) == anchor::without_tags(&earlier.to_string())
 }
 
 #[cfg(test)]
@@ -275,7 +260,7 @@ mod tests {
         let typed: Step = (ANA, |it| it.type_into(FIRST_SHEET, at(0, 1), "10"));
         assert_eq!(reverted(&[whole, typed]), Ok("c 3|b 2|a 10|sum =SUM(B1:B3)".into()));
         assert_eq!(reverted(&[part]), Ok("c 3|b 2|a 1|sum =SUM(B1:B3)".into()));
-        assert_eq!(reverted(&[part, typed]), Err(EditError::Moved));
+        assert_eq!(reverted(&[part, typed]), Ok("c 10|b 2|a 1|sum =SUM(B1:B3)".into()));
         assert_eq!(reverted(&[whole, (ANA, whole.1)]), Err(EditError::Moved));
     }
 }

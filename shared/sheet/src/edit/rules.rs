@@ -3,7 +3,6 @@
 use shared::limits::{RULE_BYTES_MAX, RULE_FORMULAS_MAX, SHEET_RULES_MAX};
 use yrs::Map;
 
-use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
 use crate::document::read;
@@ -20,13 +19,10 @@ impl SheetDocument {
     /// cells would be searched for duplicates. Also if the sheet does not exist or the document is broken.
     pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Edit, EditError> {
         let here = self.sheet(sheet)?;
-        let corner =
-            |row, col| here.key_at(row, col).map(|key| shared_key(here, key)).ok_or(EditError::Beyond);
-        let (one, other) =
-            (corner(range.first_row, range.first_col)?, corner(range.last_row, range.last_col)?);
+        let corners = here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;
         let last = here.kept_rules.values().map(|kept| kept.order).fold(0.0, f64::max);
         let rule = &self.kept_rule(sheet, range, rule)?;
-        let entry = Entry { range: format!("{one},{other}"), order: last + 1.0, rule: rule.clone() };
+        let entry = Entry { range: corners, order: last + 1.0, rule: rule.clone() };
         let json = serde_json::to_string(&entry).unwrap_or_default();
         if json.len() > RULE_BYTES_MAX || here.rules().len() >= SHEET_RULES_MAX {
             return Err(EditError::TooLarge);
@@ -59,7 +55,9 @@ impl SheetDocument {
             return Err(EditError::Condition);
         }
         let (here, first) = (self.sheet(sheet)?, Position { row: range.first_row, col: range.first_col });
-        let kept = with_offsets(&formula::store(typed, &self.workbook, sheet)?, here, first);
+        let stored = formula::store(typed, &self.workbook, sheet)?;
+        let home = here.key_at(first.row, first.col).map(|key| (here, key));
+        let kept = with_offsets(&self.workbook.with_table_tags(&stored, home).unwrap_or(stored), here, first);
         let new = StoredRule {
             id: "".into(),
             range,

@@ -1,10 +1,12 @@
 //! Operations on tables.
 
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_NAMES_MAX, TABLE_COLS_MAX, TABLES_MAX};
-use yrs::Map;
 
 use super::{CellRange, EditError, Position};
 use crate::{Axis, Cell, CellKey, Edit, Sheet, SheetDocument, Table, Typed, formula};
+
+/// Maximum number of rows that are searched for the formulas of a new row.
+const MODEL_DISTANCE_MAX: usize = 100;
 
 impl SheetDocument {
     /// Makes a table of a range whose first row has headings. It gets a free name. Totals stay below it.
@@ -42,8 +44,38 @@ impl SheetDocument {
     pub(super) fn resize_table(&mut self, sheet: &str, table: &Table) -> Result<Edit, EditError> {
         self.check_table(sheet, table.range, &table.name)?;
         let mut edit = self.begin();
-        self.put_table(&mut edit, sheet, table)?;
+        let here = self.sheet(sheet)?;
+        let is_in_place = |old: &Table| {
+            old.name == table.name
+                && old.range.first_row == table.range.first_row
+                && old.range.touches(&table.range)
+        };
+        if here.tables.iter().any(is_in_place) {
+            self.set_last_row(&mut edit, sheet, table)?;
+        } else {
+            let stored = table.stored(here, &here.new_table_tag(table.range)).ok_or(EditError::Beyond)?;
+            self.put_names(&mut edit, vec![(table.name.clone(), stored)])?;
+        }
         Ok(edit)
+    }
+
+    /// Stores a table whose last row has changed. The ranges that grew with it follow.
+    fn set_last_row(&mut self, edit: &mut Edit, sheet: &str, table: &Table) -> Result<(), EditError> {
+        let tag = self.prepare_growth(edit, &table.name)?;
+        let (here, old) = self.workbook.table(&table.name).ok_or(EditError::Table)?;
+        let (old, attached) = (old.clone(), self.attached(here));
+        if old.range.last_row < table.range.last_row {
+            self.untag_joining(edit, sheet, CellRange { first_row: old.range.last_row + 1, ..table.range })?;
+        }
+        let last_row = table.data().unwrap_or(table.range).last_row;
+        self.put_mark(edit, sheet, &tag, last_row, true)?;
+        self.put_table(edit, sheet, table)?;
+        // A mark cannot shorten a chart or a rule.
+        let is_covering = |range: CellRange| range.rows() > 1 && old.is_covered_by(range);
+        self.put_attached(edit, sheet, &attached, |range| {
+            is_covering(range).then_some(CellRange { last_row, ..range })
+        })?;
+        self.tag_table_ranges(edit, &table.name)
     }
 
     /// Checks that the table with this name can have these cells.
@@ -56,11 +88,9 @@ impl SheetDocument {
     }
 
     pub(super) fn put_table(&mut self, edit: &mut Edit, sheet: &str, table: &Table) -> Result<(), EditError> {
-        let (stored, names) =
-            (table.stored(self.sheet(sheet)?).ok_or(EditError::Beyond)?, self.names.clone());
-        Ok(self.change(edit, |txn, _| {
-            names.insert(txn, table.name.as_str(), stored);
-        })?)
+        let here = self.sheet(sheet)?;
+        let stored = table.stored(here, &here.table_tag(table)).ok_or(EditError::Beyond)?;
+        self.put_names(edit, vec![(table.name.clone(), stored)])
     }
 
     /// Returns the names of the tables that may grow, each with the axis along which it may: the row below it
@@ -108,7 +138,12 @@ impl SheetDocument {
         let (mut table, before) = (table.clone(), table.range);
         if axis == Axis::Col {
             let table = self.widen(here, table, changed);
-            return if table.range == before { Ok(()) } else { self.put_table(edit, sheet, &table) };
+            if table.range == before {
+                return Ok(());
+            }
+            // Undo must not bring back a table without its tag.
+            self.prepare_growth(edit, name)?;
+            return self.put_table(edit, sheet, &table);
         }
         let is_new = |at: Position| {
             here.key_at(at.row, at.col)
@@ -126,30 +161,57 @@ impl SheetDocument {
         if table.range == before {
             return Ok(());
         }
-        self.put_table(edit, sheet, &table)?;
-        self.resize_charts(edit, sheet, before, table.range.last_row)?;
-        if before.rows() == 1 {
-            return Ok(());
-        }
-        let neighbour = (before.rows() > 2).then(|| before.last_row - 1);
+        let tag = self.prepare_growth(edit, name)?;
         let added = CellRange { first_row: before.last_row + 1, ..table.range };
-        self.continue_columns(edit, sheet, added, before.last_row, neighbour)
+        self.untag_joining(edit, sheet, added)?;
+        self.put_mark(edit, sheet, &tag, table.range.last_row, true)?;
+        self.continue_from(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
     }
 
-    /// Gives the formulas of their columns to rows that were just inserted into tables.
-    pub(super) fn fill_inserted(
+    /// Continues a table's columns in new rows. The models are the first of `old_rows` that are not blank.
+    fn continue_from(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        added: CellRange,
+        old_rows: impl Iterator<Item = usize> + Clone,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let is_filled =
+            |row: &usize| (added.first_col..=added.last_col).any(|col| here.cell_at(*row, col).is_some());
+        let mut filled = old_rows.clone().take(MODEL_DISTANCE_MAX).filter(is_filled);
+        let Some(model) = filled.next().or(old_rows.clone().next()) else { return Ok(()) };
+        let neighbour = filled.next();
+        self.continue_columns(edit, sheet, added, model, neighbour)
+    }
+
+    /// Inserts rows. Inside a table they join the ranges that cover its columns, and get their formulas.
+    pub(super) fn insert_rows(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
         at: usize,
         count: usize,
     ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let before = here.rows.at(at).ok_or(EditError::Beyond)?;
+        let at_edge = here.tables.iter().filter_map(|table| {
+            let is_bottom = table.has_totals && at == table.range.last_row;
+            (is_bottom || at == table.data()?.first_row).then(|| (table.name.clone(), is_bottom))
+        });
+        let mut marks = Vec::new();
+        for (name, is_bottom) in at_edge.collect::<Vec<_>>() {
+            marks.push((self.prepare_growth(edit, &name)?, is_bottom));
+        }
+        self.insert_before(edit, sheet, Axis::Row, before, count)?;
+        for (tag, is_bottom) in marks {
+            self.put_mark(edit, sheet, &tag, if is_bottom { at + count - 1 } else { at }, is_bottom)?;
+        }
         let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(Table::data).collect();
         for data in all.into_iter().filter(|data| (data.first_row..=data.last_row).contains(&at)) {
-            let mut old = (data.first_row..at).rev().chain(at + count..=data.last_row);
-            let Some(model) = old.next() else { continue };
+            let old = (data.first_row..at).rev().chain(at + count..=data.last_row);
             let added = CellRange { first_row: at, last_row: at + count - 1, ..data };
-            self.continue_columns(edit, sheet, added, model, old.next())?;
+            self.continue_from(edit, sheet, added, old)?;
         }
         Ok(())
     }
@@ -174,9 +236,8 @@ impl SheetDocument {
         let row = CellRange { first_row: at.row, ..table.range };
         let copies = row.positions().filter(|at| self.workbook.is_filled_down(here, *at));
         self.put_contents(edit, sheet, copies.map(|at| (at, Typed::Nothing)).collect())?;
-        self.resize_charts(edit, sheet, table.range, at.row - 1)?;
         table.range.last_row -= 1;
-        self.put_table(edit, sheet, &table)
+        self.set_last_row(edit, sheet, &table)
     }
 
     /// Copies a formula that was just typed to the rest of its column in a table, if that is empty.

@@ -14,11 +14,13 @@ use rustidocs_document::guard::Broken;
 use rustidocs_document::undo::{Direction, Undo};
 use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 
-use super::dimensions::order;
+use super::cells::shared_key;
+use super::dimensions::{DELETED, order};
 use super::{Axis, EditError};
 use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
-use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, key};
+use crate::grid::anchor::MARK;
+use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, key};
 
 impl SheetDocument {
     /// Undoes the last of the author's own edits.
@@ -39,14 +41,14 @@ impl SheetDocument {
         self.go(Direction::Redo)
     }
 
-    /// Changes the order in the shared array of lines, so that it can be undone. `sorted` has the ids of the
-    /// first and last column, if rows are sorted. The caller ends the edit with [`Self::mark_moving`].
+    /// Changes the order in the shared array of lines, so that it can be undone. `rows` are the moved slots,
+    /// if they are rows. The caller ends the edit with [`Self::mark_moving`].
     pub(super) fn reorder(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
         axis: Axis,
-        sorted: Option<[String; 2]>,
+        rows: &[DimensionKey],
         change: impl FnOnce(&mut TransactionMut<'_>, &ArrayRef),
     ) -> Result<(), EditError> {
         let Some(array) = self.document.read(|txn| order(txn, &self.sheets, sheet, axis))? else {
@@ -56,7 +58,12 @@ impl SheetDocument {
         let mut undo = Undo::new(&self.document, &array, None);
         self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
         if let Some(step) = undo.next(Direction::Undo) {
-            self.undo_stacks.lock().reordered(Reordering { sheet: sheet.into(), axis, sorted, step });
+            self.undo_stacks.lock().reordered(Reordering {
+                sheet: sheet.into(),
+                axis,
+                rows: rows.to_vec(),
+                step,
+            });
         }
         Ok(())
     }
@@ -87,32 +94,74 @@ impl SheetDocument {
         let mut edit = Edit { is_partial: !is_whole || step.len() < len, ..Edit::default() };
         let is_gone = |left: &Reordering| self.workbook.sheet(&left.sheet).is_none();
         edit.is_partial |= step.reordering.as_ref().is_some_and(is_gone);
+        edit.is_partial |= step.sort.as_ref().is_some_and(|(sheet, slots)| self.is_any_deleted(sheet, slots));
         if step.moves && edit.is_partial {
             return Ok(edit);
         }
+        let held = self.slots_to_hold(&step);
         self.without_undo(|document| match step.reordering.take() {
             Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
             None => document.swap_entries(&mut edit, &mut step),
         })?;
         self.undo_stacks.lock().went(direction, step);
+        for (sheet, slots) in held {
+            if let Err(EditError::Broken(broken)) = self.hold(&mut edit, &sheet, slots) {
+                return Err(broken);
+            }
+        }
         Ok(edit)
+    }
+
+    /// Returns true if the sheet, or the row in one of the slots, is deleted. Undoing a sort would take that
+    /// row to another slot, and hide the cells beside it there.
+    fn is_any_deleted(&self, sheet: &str, slots: &[DimensionKey]) -> bool {
+        self.workbook.sheet(sheet).map(Sheet::rows).is_none_or(|rows| {
+            slots.iter().any(|slot| rows.position(rows.arrangement().rows.row(*slot)).is_none())
+        })
+    }
+
+    /// Returns the slots of the rows that a step moves or deletes.
+    fn slots_to_hold(&self, step: &UndoEntry) -> Vec<(SheetId, Vec<DimensionKey>)> {
+        let deleted = step.writes.iter().filter_map(|(path, writes)| {
+            let [_, sheet, part] = &path[..] else { return None };
+            let rows = self.workbook.sheet(sheet).filter(|_| **part == *key::ROW_ATTRIBUTES)?.rows();
+            let keys =
+                writes.iter().filter(|write| write.value.is_some()).filter_map(|it| it.key.rsplit_once('/'));
+            let lines = keys.filter(|(_, name)| *name == DELETED).filter_map(|(id, _)| rows.line(id));
+            Some((sheet.clone(), lines.map(|line| rows.arrangement().rows.slot(line)).collect()))
+        });
+        deleted.chain(step.reordering.as_ref().map(|it| (it.sheet.clone(), it.rows.clone()))).collect()
     }
 
     /// Keeps a step from deleting the last sheet, and new sheets and lines with content. The author's own
     /// later steps are undone by now, so that content is not theirs.
     fn spare_used(&self, step: &mut UndoEntry, direction: Direction) {
         let removes_new = step.adds && direction == Direction::Undo;
+        // The step itself may have filled its new rows.
+        let cells = step
+            .writes
+            .iter()
+            .filter(|(path, _)| removes_new && path.last().is_some_and(|it| **it == *key::CELLS));
+        let own: BTreeSet<Arc<str>> =
+            cells.flat_map(|(_, writes)| writes).map(|write| write.key.clone()).collect();
         for (path, writes) in &mut step.writes {
             let Some(sheet) = path.get(1).and_then(|id| self.workbook.sheet(id)) else { continue };
             match path.get(2) {
                 None if self.workbook.sheets().len() == 1 || removes_new && !is_blank(sheet) => {
                     writes.retain(|write| *write.key != *key::DELETED || write.value.is_none());
                 }
-                Some(part) if removes_new => {
+                Some(part)
+                    if removes_new && [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES].contains(&&**part) =>
+                {
                     let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
-                    let used = used_lines(sheet, axis);
+                    let used = used_lines(sheet, axis, &own);
                     let line = |key: &str| sheet.dimension(axis).line(key.rsplit_once('/')?.0);
+                    let len = writes.len();
                     writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
+                    if writes.len() < len {
+                        // A row that stays must also stay in its ranges.
+                        writes.retain(|write| !write.key.ends_with(MARK));
+                    }
                 }
                 _ => {}
             }
@@ -126,10 +175,9 @@ impl SheetDocument {
         step: &mut UndoEntry,
         left: Reordering,
     ) -> Result<(), Broken> {
-        let Reordering { sheet, axis, sorted, step: back } = left;
+        let Reordering { sheet, axis, rows, step: back } = left;
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
-        let (Some(array), Some(here)) = (array, self.workbook.sheet(&sheet)) else { return Ok(()) };
-        let (before, attached) = (here.dimension(axis).order().clone(), self.attached(here));
+        let Some(array) = array else { return Ok(()) };
         self.mark_moving(edit, &sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, Some(back));
         let update = undo.go(Direction::Undo, &mut self.document)?;
@@ -137,14 +185,8 @@ impl SheetDocument {
         drop(undo);
         edit.updates.extend(update);
         self.swap_entries(edit, step)?;
-        // Only sorting keeps ranges in their places. Otherwise they follow their lines.
-        if let Some(cols) = &sorted
-            && let Err(EditError::Broken(broken)) = self.keep_ranges(edit, &sheet, &before, &attached, cols)
-        {
-            return Err(broken);
-        }
         self.mark_moving(edit, &sheet, false)?;
-        step.reordering = back.map(|step| Reordering { sheet, axis, sorted, step });
+        step.reordering = back.map(|step| Reordering { sheet, axis, rows, step });
         Ok(())
     }
 
@@ -178,9 +220,11 @@ fn is_blank(sheet: &Sheet) -> bool {
     sheet.touched() == (0, 0) && sheet.charts().next().is_none() && sheet.rules().is_empty()
 }
 
-/// Returns the lines in which people see content or notes.
-pub(super) fn used_lines(sheet: &Sheet, axis: Axis) -> BTreeSet<DimensionKey> {
-    let cells = sheet.cells.keys().chain(sheet.notes.keys().copied());
+/// Returns the lines in which people see content or notes, ignoring the cells with the given stored keys.
+pub(super) fn used_lines(sheet: &Sheet, axis: Axis, ignored: &BTreeSet<Arc<str>>) -> BTreeSet<DimensionKey> {
+    let cells =
+        sheet.cells.keys().filter(|key| ignored.is_empty() || !ignored.contains(&shared_key(sheet, *key)));
+    let cells = cells.chain(sheet.notes.keys().copied());
     let line = |key: CellKey| if axis == Axis::Row { key.row } else { key.col };
     cells.filter(|key| sheet.position(*key).is_some()).map(line).collect()
 }

@@ -1,7 +1,5 @@
 //! Converts formulas from their typed form to their stored form, and back.
 
-use std::borrow::Cow;
-
 use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::check::check;
@@ -9,7 +7,8 @@ use super::scan::{self, Piece};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
 use super::{FormulaError, REF_ERROR, structured};
 use crate::grid::address::{Corner, Part, Reference};
-use crate::{CellRange, Dimension, Position, Sheet, Workbook};
+use crate::grid::anchor;
+use crate::{Axis, CellRange, Dimension, Position, Sheet, Workbook};
 
 /// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A
 /// reference to a missing sheet stays as it was typed.
@@ -28,7 +27,7 @@ pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, Fo
                 match sheet_of(workbook, name.as_deref(), sheet) {
                     Some(into) => {
                         let other = (**into.id() != *sheet).then_some(&**into.id());
-                        store_reference(&mut out, other, into, &target)?;
+                        store_reference(&mut out, other, into, &target, None).ok_or(FormulaError::Beyond)?;
                     }
                     None => out.push_str(typed),
                 }
@@ -179,76 +178,87 @@ fn sheet_of<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Optio
     name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_named(name))
 }
 
-fn store_reference(
+/// Replaces references in a stored formula with the texts that `replace` returns. `None` if it replaces none,
+/// or if the result would be too long.
+pub(crate) fn replace_references(
+    formula: &str,
+    mut replace: impl FnMut(&StoredReference<'_>) -> Option<String>,
+) -> Option<String> {
+    let (mut out, mut changed) = (String::with_capacity(formula.len()), false);
+    for piece in stored::pieces(formula) {
+        match piece {
+            stored::Piece::Text(text) => out.push_str(text),
+            stored::Piece::Broken => out.push_str(REF_ERROR),
+            stored::Piece::Reference(reference) => match replace(&reference) {
+                Some(text) => {
+                    out.push_str(&text);
+                    changed = true;
+                }
+                None => reference.write(&mut out),
+            },
+        }
+    }
+    (changed && out.len() <= FORMULA_STORED_BYTES_MAX).then_some(out)
+}
+
+/// Writes the stored form of an address. A range of several rows gets the growth tag, if there is one.
+/// Returns `None` if the address is outside the sheet.
+pub(crate) fn store_reference(
     out: &mut String,
     sheet_id: Option<&str>,
     sheet: &Sheet,
     target: &Reference,
-) -> Result<(), FormulaError> {
-    let first = named_corner(sheet, target.first)?;
-    let last = target.last.map(|corner| named_corner(sheet, corner)).transpose()?;
-    let (first, last) = (first.stored(), last.as_ref().map(NamedCorner::stored));
-    StoredReference { sheet: sheet_id, first, last }.write(out);
-    Ok(())
-}
-
-/// Ids of a row and a column. The flag is true if the part was typed with `$`.
-struct NamedCorner<'s> {
-    row: Option<(Cow<'s, str>, bool)>,
-    col: Option<(Cow<'s, str>, bool)>,
-}
-
-impl NamedCorner<'_> {
-    fn stored(&self) -> StoredCorner<'_> {
-        fn part<'a>((id, absolute): &'a (Cow<'_, str>, bool)) -> StoredPart<'a> {
-            StoredPart { id, absolute: *absolute }
-        }
-        StoredCorner { row: self.row.as_ref().map(part), col: self.col.as_ref().map(part) }
+    tag: Option<&str>,
+) -> Option<()> {
+    let (first, last) = (target.first, target.last.unwrap_or(target.first));
+    let anchors = |axis, ends: Option<(Part, Part)>, column: &str| match ends {
+        Some((one, other)) => sheet.dimension(axis).anchors(one.position, other.position, column),
+        None => Some(Default::default()),
+    };
+    let cols = anchors(Axis::Col, first.col.zip(last.col), "")?;
+    let mut rows = anchors(Axis::Row, first.row.zip(last.row), &cols[0])?;
+    if let Some(tag) = tag.filter(|_| rows[0] != rows[1]) {
+        rows[1] = anchor::with_tag(&rows[1], tag).into();
     }
-}
-
-fn named_corner(sheet: &Sheet, corner: Corner) -> Result<NamedCorner<'_>, FormulaError> {
-    fn part(lines: &Dimension, part: Option<Part>) -> Result<Option<(Cow<'_, str>, bool)>, FormulaError> {
-        let Some(Part { position, absolute }) = part else { return Ok(None) };
-        let line = lines.at(position).ok_or(FormulaError::Beyond)?;
-        Ok(Some((lines.id(line), absolute)))
+    let corner = |corner: Corner, end: usize| StoredCorner {
+        row: corner.row.map(|part| StoredPart { id: &rows[end], absolute: part.absolute }),
+        col: corner.col.map(|part| StoredPart { id: &cols[end], absolute: part.absolute }),
+    };
+    StoredReference {
+        sheet: sheet_id,
+        first: corner(first, 0),
+        last: target.last.map(|last| corner(last, 1)),
     }
-    Ok(NamedCorner { row: part(sheet.rows(), corner.row)?, col: part(sheet.cols(), corner.col)? })
+    .write(out);
+    Some(())
 }
 
 /// Returns the current address of a stored reference.
-fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
-    let first = reference.first;
-    let Some(last) = reference.last else {
-        let row = position(sheet.rows(), first.row?)?;
-        let col = position(sheet.cols(), first.col?)?;
-        return Some(Reference { first: Corner { row: Some(row), col: Some(col) }, last: None });
-    };
-    let (first_row, last_row) = span(sheet.rows(), first.row, last.row)?;
-    let (first_col, last_col) = span(sheet.cols(), first.col, last.col)?;
+pub(crate) fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
+    let (first, last) = (reference.first, reference.last.unwrap_or(reference.first));
+    let (first_row, last_row) = span(sheet.rows(), first.row.zip(last.row), reference.column())?;
+    let (first_col, last_col) = span(sheet.cols(), first.col.zip(last.col), "")?;
     Some(Reference {
         first: Corner { row: first_row, col: first_col },
-        last: Some(Corner { row: last_row, col: last_col }),
+        last: reference.last.map(|_| Corner { row: last_row, col: last_col }),
     })
-}
-
-fn position(lines: &Dimension, part: StoredPart<'_>) -> Option<Part> {
-    let position = lines.position(lines.line(part.id)?)?;
-    Some(Part { position, absolute: part.absolute })
 }
 
 /// Returns the ends of a range on one axis, the lower one first. Both are `None` for the whole axis.
 fn span(
     lines: &Dimension,
-    one: Option<StoredPart<'_>>,
-    other: Option<StoredPart<'_>>,
+    ends: Option<(StoredPart<'_>, StoredPart<'_>)>,
+    column: &str,
 ) -> Option<(Option<Part>, Option<Part>)> {
-    let (Some(one), Some(other)) = (one, other) else { return Some((None, None)) };
-    let (one_line, other_line) = (lines.line(one.id)?, lines.line(other.id)?);
-    let (first, last) = lines.span(one_line, other_line)?;
-    let swapped = lines.comes_before(other_line, one_line);
-    let (one, other) = if swapped { (other, one) } else { (one, other) };
+    let Some((one, other)) = ends else { return Some((None, None)) };
+    let [one_line, other_line] = lines.resolve(one.id, other.id, column)?;
     let part = |position, absolute| Some(Part { position, absolute });
+    if one_line == other_line {
+        let position = lines.position(one_line)?;
+        return Some((part(position, one.absolute), part(position, other.absolute)));
+    }
+    let (first, last) = lines.span(one_line, other_line)?;
+    let (one, other) = if lines.comes_before(other_line, one_line) { (other, one) } else { (one, other) };
     Some((part(first, one.absolute), part(last, other.absolute)))
 }
 

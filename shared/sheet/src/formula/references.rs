@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use shared::limits::FORMULA_BYTES_MAX;
 
+use super::convert::store_reference;
 use super::scan::{Piece, scan_unfinished};
-use super::stored::{StoredCorner, StoredPart, StoredReference};
 use crate::grid::address::{Corner, Part, Reference};
 use crate::{CellRange, Sheet, SheetId, Workbook};
 
@@ -93,24 +93,29 @@ pub fn expects_operand(formula: &str) -> bool {
 /// Returns the stored reference to a cell, to a range, or to whole rows or columns. `None` if they are beyond
 /// the end of the sheet.
 pub fn refer(sheet: &Sheet, range: CellRange, names_sheet: bool, absolute: bool) -> Option<String> {
+    refer_with_tag(sheet, range, names_sheet, absolute, sheet.growth_tag(range).as_deref())
+}
+
+/// Like [`refer`], with an explicit growth tag.
+pub(crate) fn refer_with_tag(
+    sheet: &Sheet,
+    range: CellRange,
+    names_sheet: bool,
+    absolute: bool,
+    tag: Option<&str>,
+) -> Option<String> {
     let whole_cols = range.rows() == sheet.rows().len();
     let whole_rows = !whole_cols && range.cols() == sheet.cols().len();
-    let ids = |row: usize, col: usize| {
-        let key = sheet.key_at(row, col)?;
-        Some((sheet.rows().id(key.row), sheet.cols().id(key.col)))
+    let corner = |row, col| Corner {
+        row: (!whole_cols).then_some(Part { position: row, absolute }),
+        col: (!whole_rows).then_some(Part { position: col, absolute }),
     };
-    let (first, last) = (ids(range.first_row, range.first_col)?, ids(range.last_row, range.last_col)?);
-    let corner = |row, col| StoredCorner {
-        row: (!whole_cols).then_some(StoredPart { id: row, absolute }),
-        col: (!whole_rows).then_some(StoredPart { id: col, absolute }),
-    };
-    let reference = StoredReference {
-        sheet: names_sheet.then(|| &**sheet.id()),
-        first: corner(&first.0, &first.1),
-        last: (range.cells() > 1).then(|| corner(&last.0, &last.1)),
+    let target = Reference {
+        first: corner(range.first_row, range.first_col),
+        last: (range.cells() > 1).then(|| corner(range.last_row, range.last_col)),
     };
     let mut out = String::new();
-    reference.write(&mut out);
+    store_reference(&mut out, names_sheet.then(|| &**sheet.id()), sheet, &target, tag)?;
     Some(out)
 }
 

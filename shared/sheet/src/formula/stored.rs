@@ -107,6 +107,46 @@ impl<'a> StoredReference<'a> {
         (alike && (whole || last.is_some())).then_some(StoredReference { sheet, first, last })
     }
 
+    /// Returns the anchors of its first and last row, or `None` for whole columns.
+    pub(crate) fn rows(&self) -> Option<[&'a str; 2]> {
+        Some([self.first.row?.id, self.last.unwrap_or(self.first).row?.id])
+    }
+
+    /// Returns whether its first and last row have a `$`.
+    pub(crate) fn absolute_rows(&self) -> [bool; 2] {
+        [self.first, self.last.unwrap_or(self.first)].map(|corner| corner.row.is_some_and(|row| row.absolute))
+    }
+
+    /// Returns true if it has a growth tag.
+    pub(crate) fn is_tagged(&self) -> bool {
+        self.rows().is_some_and(|[_, last]| crate::grid::anchor::tags(last).next().is_some())
+    }
+
+    /// Returns the id of its first column, which is empty for whole rows.
+    pub(crate) fn column(&self) -> &'a str {
+        self.first.col.map_or("", |col| col.id)
+    }
+
+    /// Replaces the anchors of its rows.
+    pub(crate) fn with_rows(self, one: &'a str, other: &'a str) -> StoredReference<'a> {
+        let with = |corner: StoredCorner<'a>, id| StoredCorner {
+            row: corner.row.map(|row| StoredPart { id, ..row }),
+            ..corner
+        };
+        StoredReference {
+            first: with(self.first, one),
+            last: self.last.map(|last| with(last, other)),
+            ..self
+        }
+    }
+
+    /// Returns the reference, including the brackets.
+    pub(crate) fn to_text(self) -> String {
+        let mut text = String::new();
+        self.write(&mut text);
+        text
+    }
+
     /// Writes the reference, including the brackets.
     pub fn write(&self, out: &mut String) {
         out.push(OPEN);

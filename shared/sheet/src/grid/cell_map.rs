@@ -160,6 +160,14 @@ impl<T: Clone> CellMap<T> {
         }
     }
 
+    /// Moves the entries for which `moved` returns a key. No two entries may end up with the same key.
+    pub(crate) fn rekey(&mut self, moved: impl Fn(CellKey) -> Option<CellKey>) {
+        let entries = self.iter().filter_map(|(key, value)| Some((key, moved(key)?, value.clone())));
+        let entries: Vec<_> = entries.filter(|(old, new, _)| old != new).collect();
+        entries.iter().for_each(|(old, ..)| self.remove(old));
+        entries.into_iter().for_each(|(_, new, value)| self.insert(new, value));
+    }
+
     /// Removes the value of a cell.
     pub fn remove(&mut self, key: &CellKey) {
         let (place, bit) = place(*key);

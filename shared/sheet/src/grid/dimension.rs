@@ -4,6 +4,9 @@
 //! order. After them come the *implied* lines: all lines `r<number>` (`c<number>` for columns) that are not
 //! in the array, ordered by number. They have the same ids for everybody and need no memory. Cells,
 //! attributes and formulas can refer to them at any time.
+//!
+//! Strictly, the array lists *slots*. Each line starts in the slot with its own id, and sorting moves rows to
+//! other slots without changing the array.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -21,6 +24,8 @@ use utoipa::ToSchema;
 
 use super::order::Order;
 use super::outline::Outline;
+use super::permutation::Arrangement;
+use super::sort_log::SortLog;
 
 /// Rows or columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
@@ -65,16 +70,19 @@ pub struct Dimension {
     named: HashMap<Arc<str>, DimensionKey>,
     /// Attributes of the lines that have some.
     attributes: BTreeMap<DimensionKey, DimensionProperties>,
-    /// The lines up to which the first ones are frozen. Two people may freeze at the same time; then the last
+    /// The slots up to which the first ones are frozen. Two people may freeze at the same time; then the last
     /// one counts.
     frozen: BTreeSet<DimensionKey>,
     /// Descriptions of filters, see [`crate::data::filter`].
     filters: BTreeMap<DimensionKey, String>,
     pub(crate) outline: Outline,
+    pub(crate) sorts: Arc<SortLog>,
+    /// Marked slots by tag, see [`super::anchor`].
+    pub(crate) growth_marks: BTreeMap<String, BTreeMap<DimensionKey, bool>>,
     /// The rows that the person's own filter leaves out, sorted. With it, the filter for everybody does not
     /// count. It is not part of the document.
     own: Option<Arc<[DimensionKey]>>,
-    /// All lines in order, including deleted ones.
+    /// All slots in order, including those of deleted lines.
     placed: Vec<Range<DimensionKey>>,
     /// The last lines of the shared array, among which none is there twice, as positions in `placed`.
     tail: Range<usize>,
@@ -122,6 +130,8 @@ impl Dimension {
             frozen: BTreeSet::new(),
             filters: BTreeMap::new(),
             outline: Outline::default(),
+            sorts: Arc::default(),
+            growth_marks: BTreeMap::new(),
             own: None,
             placed: Vec::new(),
             tail: 0..0,
@@ -146,6 +156,15 @@ impl Dimension {
     /// Returns the line at a position, from 0.
     pub fn at(&self, position: usize) -> Option<DimensionKey> {
         self.order.at(position)
+    }
+
+    /// Returns the slot at a position, from 0.
+    pub(crate) fn slot_at(&self, position: usize) -> Option<DimensionKey> {
+        Some(self.arrangement().rows.slot(self.at(position)?))
+    }
+
+    pub(crate) fn arrangement(&self) -> &Arrangement {
+        &self.sorts.arrangement
     }
 
     /// Returns the position of a line, from 0, or `None` if it is deleted or unknown.
@@ -203,6 +222,8 @@ impl Dimension {
             }
             (run.start.max(NUMBERS_END)..run.end).for_each(|named| self.id(named).hash(hasher));
         }
+        // The same order can result from different sorts, and then has different anchors.
+        self.sorts.hash_sorts(hasher);
     }
 
     /// Returns the line with this id.
@@ -247,7 +268,8 @@ impl Dimension {
 
     /// Returns the number of frozen lines. They stay in view while the others scroll.
     pub fn frozen(&self) -> usize {
-        let end = |line: &DimensionKey| Some(self.span(self.placed.first()?.start, *line)?.1 + 1);
+        let line = |slot| self.arrangement().rows.row(slot);
+        let end = |slot: &DimensionKey| Some(self.span(line(self.placed.first()?.start), line(*slot))?.1 + 1);
         self.frozen.iter().filter_map(end).max().unwrap_or(0).min(FROZEN_LINES_MAX)
     }
 
@@ -306,6 +328,8 @@ impl Dimension {
         self.frozen.clear();
         self.filters.clear();
         self.outline = Outline::default();
+        self.sorts = Arc::default();
+        self.growth_marks.clear();
     }
 
     pub(crate) fn set_frozen(&mut self, line: DimensionKey, is_last: bool) {
@@ -431,12 +455,18 @@ impl Dimension {
 
     /// Updates the positions after a change of attributes.
     pub(crate) fn update_shown(&mut self) {
+        if self.sorts.is_stale {
+            Arc::make_mut(&mut self.sorts).replay();
+        }
         let deleted = |lines: Range<DimensionKey>| {
             let said = self.attributes.range(lines);
             said.filter(|(_, said)| said.deleted).map(|(line, _)| *line)
         };
-        self.order = Arc::new(Order::new(&self.placed, deleted, self.axis.count()));
-        self.outline.place(&self.order);
+        self.order =
+            Arc::new(Order::new(&self.arrangement().rows.runs(&self.placed), deleted, self.axis.count()));
+        let mut outline = std::mem::take(&mut self.outline);
+        outline.place(|ends| self.anchored_span(ends, ""));
+        self.outline = outline;
     }
 }
 

@@ -4,8 +4,10 @@
 //!   selection as other users receive it.
 //! - [`cell`]: cell content. [`cell_map`]: per-cell storage. [`merged`]: merged cells.
 //! - [`dimension`]: the rows or columns of a sheet. `order`: their order. [`outline`]: collapsible groups.
+//! - [`sort_log`]: the stored sorts. `permutation`: their result. `anchor`: the ends of stored ranges.
 
 pub mod address;
+pub(crate) mod anchor;
 pub mod cell;
 pub mod cell_map;
 pub(crate) mod cursor;
@@ -13,5 +15,7 @@ pub mod dimension;
 pub mod merged;
 pub(crate) mod order;
 pub mod outline;
+pub(crate) mod permutation;
 pub(crate) mod range;
 pub mod selection;
+pub mod sort_log;

@@ -16,7 +16,6 @@ use std::ops::Range;
 use shared::limits::{SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX};
 
 use super::dimension::{Dimension, DimensionKey};
-use super::order::Order;
 
 /// A group as it is shown now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,9 +58,9 @@ impl Outline {
     }
 
     /// Finds the positions of the groups, after lines or groups have changed.
-    pub(crate) fn place(&mut self, order: &Order) {
-        let span = |((one, other), collapsed): (&(DimensionKey, DimensionKey), &bool)| {
-            let (first, last) = order.span(*one, *other)?;
+    pub(crate) fn place(&mut self, span: impl Fn((DimensionKey, DimensionKey)) -> Option<(usize, usize)>) {
+        let span = |(ends, collapsed): (&(DimensionKey, DimensionKey), &bool)| {
+            let (first, last) = span(*ends)?;
             Some((first, Reverse(last), *collapsed))
         };
         let mut found: Vec<_> = self.stored.iter().filter_map(span).collect();

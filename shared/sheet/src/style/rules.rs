@@ -15,7 +15,9 @@ use utoipa::ToSchema;
 
 use super::Style;
 use crate::entry::{InputContext, Typed};
+use crate::formula::convert::replace_references;
 use crate::formula::stored::{self, StoredPart};
+use crate::grid::anchor::SLOT;
 use crate::grid::cell_map::CellKey;
 use crate::{Axis, CellRange, Position, Sheet, Workbook, format, formula};
 
@@ -399,12 +401,7 @@ impl StoredRule {
     /// out.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
         let (kept, range) = (self.rule.formula()?, self.range);
-        let stored = map_parts(kept, |part, axis, into| {
-            let first = if axis == Axis::Row { range.first_row } else { range.first_col };
-            let lines = sheet.dimension(axis);
-            let at = first.checked_add_signed(part.id.strip_prefix(OFFSET)?.parse().ok()?)?;
-            lines.at(at).filter(|_| into.is_none()).map(|line| lines.id(line).into_owned())
-        });
+        let stored = without_offsets(kept, sheet, Position { row: range.first_row, col: range.first_col });
         if self.rule.test != Test::Formula {
             let first = Position { row: range.first_row, col: range.first_col };
             return Some(RuleFormula { stored, cells: CellRange::cell(first), is_number: true });
@@ -446,12 +443,38 @@ const OFFSET: char = '~';
 /// Returns the stored formula of a range's first cell as a rule keeps it. Rows without `$` become distances
 /// from that cell, and so does its own column. Their ids would follow when rows are sorted or deleted.
 pub(crate) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> String {
-    map_parts(stored, |part, axis, into| {
-        let lines = sheet.dimension(axis);
-        let at = lines.position(lines.line(part.id)?).filter(|_| !part.absolute && into.is_none())?;
-        let offset = at as isize - if axis == Axis::Row { first.row } else { first.col } as isize;
-        (axis == Axis::Row || offset == 0).then(|| format!("{OFFSET}{offset}"))
+    let with_rows = replace_references(stored, |reference| {
+        let [one, other] = reference.rows().filter(|_| reference.sheet.is_none())?;
+        let (rows, absolute) = (sheet.rows(), reference.absolute_rows());
+        let lines = rows.resolve(one, other, reference.column()).filter(|_| absolute != [true; 2])?;
+        let anchor = |end: usize| {
+            let at = rows.position(lines[end])?;
+            let offset = format!("{OFFSET}{}", at as isize - first.row as isize);
+            Some(if absolute[end] { rows.id(rows.slot_at(at)?).into_owned() } else { offset })
+        };
+        Some(reference.with_rows(&anchor(0)?, &anchor(1)?).to_text())
+    });
+    map_parts(with_rows.as_deref().unwrap_or(stored), |part, axis, into| {
+        let is_relative = axis == Axis::Col && !part.absolute && into.is_none();
+        (is_relative && sheet.cols().line(part.id) == sheet.cols().at(first.col))
+            .then(|| format!("{OFFSET}0"))
     })
+}
+
+/// The inverse of [`with_offsets`].
+fn without_offsets(kept: &str, sheet: &Sheet, first: Position) -> String {
+    let slot = |axis, id: &str| {
+        let (lines, origin) = (sheet.dimension(axis), if axis == Axis::Row { first.row } else { first.col });
+        let at = origin.checked_add_signed(id.strip_prefix(OFFSET)?.parse().ok()?)?;
+        Some(lines.id(lines.slot_at(at)?).into_owned())
+    };
+    let with_rows = replace_references(kept, |reference| {
+        let rows = reference.rows().filter(|rows| rows.iter().any(|id| id.starts_with(OFFSET)))?;
+        let [one, other] = rows.map(|id| slot(Axis::Row, id).unwrap_or_else(|| id.to_owned()));
+        let prefix = if one == other { SLOT.to_string() } else { String::new() };
+        Some(reference.with_rows(&(prefix.clone() + &one), &(prefix + &other)).to_text())
+    });
+    map_parts(with_rows.as_deref().unwrap_or(kept), |part, axis, _| slot(axis, part.id))
 }
 
 /// Replaces ids in a stored formula. `map` also gets the id of the sheet, if it is another one.

@@ -289,7 +289,7 @@ type Contents = BTreeMap<(SheetId, String), String>;
 fn contents(document: &SheetDocument) -> Contents {
     let mut contents = Contents::new();
     for sheet in document.workbook().sheets() {
-        let id = |key: CellKey| format!("{}:{}", sheet.rows().id(key.row), sheet.cols().id(key.col));
+        let id = |key: CellKey| format!("{}:{}", sheet.stored_row(key), sheet.cols().id(key.col));
         let mut put = |key: String, text: String| contents.insert((sheet.id().clone(), key), text);
         put(String::new(), String::new());
         for (key, cell) in sheet.cells() {
@@ -401,7 +401,11 @@ fn people_work(steps: Vec<Step>) {
     let (middle, mut version) = (steps.len() / 2, genesis::genesis());
     for (at, step) in steps.into_iter().enumerate() {
         if at == middle {
-            version = all[0].document.document().snapshot().unwrap();
+            // A real version is a prefix of the log, so it never refers to a row that has not arrived.
+            let mut complete = SheetDocument::new(98).unwrap();
+            all.iter()
+                .for_each(|replica| _ = complete.apply(&[&replica.document.document().snapshot().unwrap()]));
+            version = complete.document().snapshot().unwrap();
         }
         match step {
             Step::Acts(person, sheet, act, again) => {

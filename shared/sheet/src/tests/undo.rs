@@ -107,9 +107,9 @@ fn a_new_sheet_stays_if_another_has_written_into_it() {
 }
 
 #[test]
-fn a_sort_stays_if_another_has_sorted_again_or_changed_a_cell_beside_it() {
+fn a_sort_stays_if_another_has_sorted_again_or_deleted_a_row_with_cells_beside_it() {
     let sort = |order: [usize; 4]| Action::Sort(range(0, 0, 3, 0), order.to_vec());
-    let beside = Action::Type(at(0, 2), "Ben".into());
+    let beside = Action::Delete(DimensionRange { axis: Axis::Row, at: 0, count: 1 });
     for (table, other) in [("d\nc\nb\na", sort([1, 0, 2, 3])), ("d\t\tx\nc\nb\na\t\ty", beside)] {
         let mut all = with_column(table);
         act(&mut all, ANA, sort([3, 2, 1, 0]));
@@ -130,7 +130,7 @@ fn a_sort_stays_if_another_has_sorted_rows_around_it_or_the_same_ones_at_once() 
     all[BEN].sort_rows(FIRST_SHEET, range(0, 0, 3, 0), &[3, 2, 1, 0]).unwrap();
     act(&mut all, ANA, Action::Sort(range(0, 0, 3, 0), vec![1, 0, 3, 2]));
     assert!(undo(&mut all));
-    assert_eq!(column(&all), "d,c,b,a");
+    assert_eq!(column(&all), "b,a,d,c");
 }
 
 #[test]

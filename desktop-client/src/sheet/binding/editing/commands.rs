@@ -12,7 +12,7 @@ use rustidocs_sheet::document::changes::PARTIAL;
 use rustidocs_sheet::{Edit, EditError, Selection, SheetId};
 
 use super::background::Places;
-use crate::i18n::{tr, trn};
+use crate::i18n::{filled, tr, trn};
 use crate::session::notice::sentence;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::grid::GridEvent;
@@ -170,6 +170,10 @@ fn words(notice: Notice) -> Option<String> {
             count
         ),
         Notice::Unlisted => tr("This is not in the list of the cell. It was entered all the same.").into(),
+        Notice::Extended(total) => filled(
+            tr("The total in {cell} now includes the new value. Undo to leave it out."),
+            &[("cell", &total.name())],
+        ),
         // The find bar shows it.
         Notice::Replaced { .. } => return None,
     })

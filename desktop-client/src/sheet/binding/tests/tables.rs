@@ -91,12 +91,12 @@ fn cells_are_continued_and_lines_are_moved_and_frozen() {
 }
 
 #[test]
-fn a_sum_that_a_sort_of_somebody_else_has_torn_is_named() {
+fn names_a_sum_that_a_concurrent_move_tore() {
     on_display(|| {
         let mut fixture = table();
         fixture.tells();
         fixture.types("B6", "=SUM(B2:B4)");
-        fixture.ben_does(|document, sheet| document.sort_rows(sheet, range("A2", "B4").range(), &[2, 3, 1]));
+        fixture.ben_does(|document, sheet| document.move_dimension(sheet, Axis::Row, 1, 1, 4));
         fixture.hears();
         assert_eq!(
             fixture.told(),

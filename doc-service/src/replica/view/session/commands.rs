@@ -69,6 +69,7 @@ impl SheetSession {
                 }
                 Notice::Partial => (0, "partial", PARTIAL.to_owned()),
                 Notice::Emptied(cells) => (0, "emptied", format!("{cells} cells were emptied")),
+                Notice::Extended(total) => (0, "extended", total.name()),
                 Notice::Unlisted => {
                     (n, "unlisted", "the text is not in the cell's list, but was entered".into())
                 }

@@ -1,5 +1,7 @@
 //! Tests the rules in which window and page once differed, and the JSON of commands.
 
+mod intent;
+
 use std::time::Duration;
 
 use rustidocs_calc::{EvaluatorClient, Values};
@@ -217,5 +219,23 @@ fn typed_formulas_are_stored_and_calculated() {
             value,
             "{formula}"
         );
+    }
+}
+
+#[test]
+fn a_value_above_a_total_is_counted_and_reported_however_it_is_entered() {
+    for command in [
+        json!({"do": "type", "at": "A4", "text": "40"}),
+        json!({"do": "paste", "range": "A4", "text": "40"}),
+        json!({"do": "set_values", "range": "A4", "values": [[40]]}),
+        json!({"do": "set_values", "range": "A4", "values": [["40"]]}),
+    ] {
+        let mut fixture = Fixture::with("10\n20\n30\n=SUM(A1:A3)");
+        fixture.run(json!({"do": "insert", "range": "A4", "axis": "rows"})).unwrap();
+        assert_eq!(fixture.run(command.clone()).unwrap().notices, [Notice::Extended(at("A5"))], "{command}");
+        assert_eq!(fixture.typed("A5"), "=SUM(A1:A4)", "{command}");
+        fixture.run(json!({"do": "undo"})).unwrap();
+        let kept = if command["do"] == "set_values" { "" } else { "40" };
+        assert_eq!(["A4", "A5"].map(|cell| fixture.typed(cell)), [kept, "=SUM(A1:A3)"], "{command}");
     }
 }

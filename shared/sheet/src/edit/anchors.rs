@@ -1,0 +1,262 @@
+//! Changes the [anchors](crate::grid::anchor) of references, and extends ranges with growth marks.
+//!
+//! Re-anchoring never changes how a formula reads, and concurrent editors write the same text. Tags are not
+//! undone, because other users' marks may depend on them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use yrs::{Any, Map};
+
+use super::cells::shared_key;
+use super::{Axis, CellRange, EditError, Position};
+use crate::formula::convert::{replace_references, shown, store_reference};
+use crate::formula::stored::StoredReference;
+use crate::grid::anchor::{self, MARK};
+use crate::{Cell, CellKey, Chart, DimensionKey, Edit, Sheet, SheetDocument, SheetId, Table, Workbook};
+
+/// Prefix of the tags that extend totals.
+const TOTAL: &str = "total.";
+
+/// The cell of a formula. A defined name has none.
+type Home<'a> = Option<(&'a Sheet, CellKey)>;
+
+/// Stored formulas with new anchors.
+#[derive(Default)]
+pub(super) struct Reanchored {
+    cells: BTreeMap<SheetId, BTreeMap<Arc<str>, String>>,
+    names: Vec<(String, String)>,
+}
+
+impl SheetDocument {
+    /// Makes the extension of totals in the last edit a separate undo step, so that the user can reject it
+    /// and keep the entered value.
+    pub fn separate_extension(&mut self) {
+        let is_total = |key: &str| key.ends_with(MARK) && anchor::tags(key).any(|tag| tag.starts_with(TOTAL));
+        self.undo_stacks.lock().split_step(is_total);
+    }
+
+    /// Passes every stored formula to `rewrite`, and collects those that it changes.
+    pub(super) fn reanchored(&self, mut rewrite: impl FnMut(&str, Home<'_>) -> Option<String>) -> Reanchored {
+        let mut found = Reanchored::default();
+        for sheet in self.workbook.sheets() {
+            for (key, cell) in sheet.cells() {
+                if let Cell::Formula(stored) = cell
+                    && let Some(new) = rewrite(stored, Some((sheet, key)))
+                {
+                    found.cells.entry(sheet.id().clone()).or_default().insert(shared_key(sheet, key), new);
+                }
+            }
+        }
+        let names = self.workbook.names.iter();
+        found.names =
+            names.filter_map(|(name, stored)| Some((name.clone(), rewrite(stored, None)?))).collect();
+        found
+    }
+
+    pub(super) fn put_reanchored(&mut self, edit: &mut Edit, formulas: Reanchored) -> Result<(), EditError> {
+        for (sheet, cells) in formulas.cells {
+            let cells = cells.into_iter().map(|(key, stored)| (key, Some(Cell::Formula(stored.into()))));
+            self.put_cells(edit, &sheet, cells.collect())?;
+        }
+        self.put_names(edit, formulas.names)
+    }
+
+    pub(super) fn put_names(
+        &mut self,
+        edit: &mut Edit,
+        names: Vec<(String, String)>,
+    ) -> Result<(), EditError> {
+        if names.is_empty() {
+            return Ok(());
+        }
+        let map = self.names.clone();
+        Ok(self.change(edit, |txn, _| {
+            names.into_iter().for_each(|(name, stored)| _ = map.insert(txn, name, stored))
+        })?)
+    }
+
+    /// Returns a table's tag. Before the table first grows, this tags the ranges that are older than it.
+    pub(super) fn prepare_growth(&mut self, edit: &mut Edit, name: &str) -> Result<String, EditError> {
+        let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
+        let tag = here.table_tag(table);
+        // The table may also have grown to the end of a longer chart.
+        let is_untagged = |chart: &Chart| {
+            chart.range(here).is_some_and(|range| here.growth_tag(range).as_ref() == Some(&tag))
+                && anchor::tags(&here.rows.id(chart.data.1.row)).all(|own| own != tag)
+        };
+        if here.rows.marks(&tag).next().is_none() || here.charts().any(|(_, chart)| is_untagged(chart)) {
+            self.tag_table_ranges(edit, name)?;
+        }
+        Ok(tag)
+    }
+
+    /// Tags a table, and every range that covers one of its columns.
+    pub(super) fn tag_table_ranges(&mut self, edit: &mut Edit, name: &str) -> Result<(), EditError> {
+        let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
+        let (sheet, tag, table) = (here.id().clone(), here.table_tag(table), table.clone());
+        let mut formulas = self.reanchored(|stored, home| self.workbook.with_table_tags(stored, home));
+        let own = self.workbook.names.get(&table.name);
+        let own = own.and_then(|stored| replace_references(stored, |it| tagged(here, it, &tag)));
+        formulas.names.extend(own.map(|stored| (table.name.clone(), stored)));
+        let attached = self.attached(here).for_reanchoring();
+        self.without_undo(|document| document.put_reanchored(edit, formulas))?;
+        let covering = |range: CellRange| (range.rows() > 1 && table.is_covered_by(range)).then_some(range);
+        self.without_undo(|document| document.put_attached(edit, &sheet, &attached, covering))
+    }
+
+    /// Stops the formulas in rows that join a table from growing onto their own row. An absolute range in
+    /// another column still means the whole column.
+    pub(super) fn untag_joining(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        added: CellRange,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let keys: Vec<_> = if added.cells() <= here.cells.len() {
+            added.positions().filter_map(|at| here.key_at(at.row, at.col)).collect()
+        } else {
+            here.cells.keys().collect()
+        };
+        let untagged = keys.into_iter().filter_map(|key| {
+            let Cell::Formula(stored) = here.cell(key)? else { return None };
+            let (_, col) = here.position(key).filter(|at| added.contains(*at))?;
+            let new = replace_references(stored, |reference| {
+                let target =
+                    shown(here, reference).filter(|_| reference.sheet.is_none() && reference.is_tagged())?;
+                let (range, mut text) = (CellRange::from(&target), String::new());
+                store_reference(&mut text, None, here, &target, None)?;
+                let is_above = range.last_row + 1 == added.first_row;
+                let is_whole_column =
+                    reference.absolute_rows() == [true; 2] && !range.contains((range.last_row, col));
+                (is_above && !is_whole_column).then_some(text)
+            })?;
+            Some((shared_key(here, key), Some(Cell::Formula(new.into()))))
+        });
+        self.put_cells(edit, sheet, untagged.collect())
+    }
+
+    /// Extends all ranges in the formula at `total` down to a row.
+    pub(super) fn extend_total(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        total: Position,
+        row: usize,
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let key = here.key_at(total.row, total.col).ok_or(EditError::Beyond)?;
+        let Some(Cell::Formula(stored)) = here.cell(key) else { return Ok(()) };
+        let key = shared_key(here, key);
+        let known = anchor::tags(stored).find(|tag| tag.starts_with(TOTAL)).map(str::to_owned);
+        let tag = known.unwrap_or_else(|| here.rows.unused_tag(format!("{TOTAL}{}", key.replace(':', "."))));
+        let new = replace_references(stored, |reference| {
+            let is_range = reference.sheet.is_none() && CellRange::from(&shown(here, reference)?).rows() > 1;
+            tagged(here, reference, &tag).filter(|_| is_range)
+        });
+        let cells = new.map(|new| (here.id().clone(), [(key, new)].into())).into_iter().collect();
+        self.without_undo(|document| document.put_reanchored(edit, Reanchored { cells, names: Vec::new() }))?;
+        edit.extended_totals.push(total);
+        self.put_mark(edit, sheet, &tag, row, true)
+    }
+
+    /// Moves the bottom or the top of all ranges with a tag to a row.
+    pub(super) fn put_mark(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        tag: &str,
+        row: usize,
+        is_bottom: bool,
+    ) -> Result<(), EditError> {
+        let rows = &self.sheet(sheet)?.rows;
+        let slot = rows.slot_at(row).ok_or(EditError::Beyond)?;
+        let old = rows.marks(tag).filter(|mark| mark.0 != slot && mark.1 == is_bottom);
+        let mut writes: Vec<_> = old.map(|(old, _)| (rows.mark_key(old, tag), None)).collect();
+        writes.push((rows.mark_key(slot, tag), Some(Any::Bool(is_bottom))));
+        self.put_attributes(edit, sheet, Axis::Row, writes)
+    }
+
+    /// Returns marks for the first and last rows of tables among rows that are being deleted. A range that is
+    /// written afterwards then still includes a row that another user inserts next to them concurrently.
+    pub(super) fn edge_marks(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        deleted: &[DimensionKey],
+    ) -> Result<Vec<(String, Option<Any>)>, EditError> {
+        let mut marks = Vec::new();
+        for table in self.sheet(sheet)?.tables.clone() {
+            for (row, is_bottom) in
+                table.data().into_iter().flat_map(|it| [(it.first_row, false), (it.last_row, true)])
+            {
+                if self.sheet(sheet)?.rows.at(row).is_some_and(|line| deleted.contains(&line)) {
+                    let (tag, rows) = (self.prepare_growth(edit, &table.name)?, &self.sheet(sheet)?.rows);
+                    let slot = rows.slot_at(row).filter(|slot| rows.marks(&tag).all(|mark| mark.0 != *slot));
+                    // One mark beyond the edge is enough, so deleting row after row adds no more.
+                    let is_beyond = |mark: (DimensionKey, bool)| {
+                        mark.1 == is_bottom && rows.position(rows.arrangement().rows.row(mark.0)).is_none()
+                    };
+                    let slot = slot.filter(|_| !rows.marks(&tag).any(is_beyond));
+                    marks.extend(slot.map(|slot| (rows.mark_key(slot, &tag), Some(Any::Bool(is_bottom)))));
+                }
+            }
+        }
+        Ok(marks)
+    }
+
+    /// Removes the marks on slots that are moved, which would drag the ends of ranges along.
+    pub(super) fn remove_marks(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        slots: &[DimensionKey],
+    ) -> Result<(), EditError> {
+        let rows = &self.sheet(sheet)?.rows;
+        let marks =
+            rows.growth_marks.iter().flat_map(|(tag, marks)| marks.keys().map(move |slot| (*slot, tag)));
+        let writes = marks
+            .filter(|(slot, _)| slots.contains(slot))
+            .map(|(slot, tag)| (rows.mark_key(slot, tag), None));
+        self.put_attributes(edit, sheet, Axis::Row, writes.collect())
+    }
+}
+
+impl Workbook {
+    /// Tags the ranges in a stored formula that cover a whole table column. `None` if nothing changes.
+    pub(super) fn with_table_tags(&self, stored: &str, home: Home<'_>) -> Option<String> {
+        if self.sheets().iter().all(|sheet| sheet.tables.is_empty()) {
+            return None;
+        }
+        // The heights of the ranges that cover table columns, and of the others.
+        let (mut inside, mut outside) = (Vec::new(), Vec::new());
+        let new = replace_references(stored, |reference| {
+            reference.last?;
+            let sheet = reference.sheet.map_or(home.map(|(sheet, _)| sheet), |id| self.sheet(id))?;
+            let range = CellRange::from(&shown(sheet, reference)?);
+            let at =
+                home.filter(|(home, _)| home.id() == sheet.id()).and_then(|(_, key)| sheet.position(key));
+            // In the last row, a running total or a moving average covers the column by coincidence.
+            let grows = |table: &&Table| match reference.absolute_rows() {
+                [true, true] => true,
+                [false, false] => range.rows() > 1 && !at.is_some_and(|at| table.range.contains(at)),
+                _ => false,
+            };
+            let table = sheet.tables.iter().find(|table| table.is_covered_by(range));
+            if table.is_some() { &mut inside } else { &mut outside }.push(range.rows());
+            tagged(sheet, reference, &sheet.table_tag(table.filter(grows)?))
+        });
+        // The arguments of functions such as SUMPRODUCT must keep the same height.
+        new.filter(|_| !inside.iter().any(|rows| outside.contains(rows)))
+    }
+}
+
+/// Returns a stored range with a tag, or `None` if it has the tag already.
+fn tagged(sheet: &Sheet, reference: &StoredReference<'_>, tag: &str) -> Option<String> {
+    let [one, other] = reference.rows().filter(|[_, other]| anchor::tags(other).all(|known| known != tag))?;
+    let slot = sheet.rows.id(sheet.rows.slot_at(shown(sheet, reference)?.first.row?.position)?);
+    let [one, other] = if one == other { [&*slot; 2] } else { [one, other] };
+    let range = StoredReference { last: reference.last.or(Some(reference.first)), ..*reference };
+    Some(range.with_rows(one, &anchor::with_tag(other, tag)).to_text())
+}

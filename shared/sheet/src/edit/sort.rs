@@ -1,0 +1,223 @@
+//! Sorts rows by adding an entry to the [sort log](crate::grid::sort_log).
+//!
+//! Ranges and the cells beside the sorted range stay in place without being rewritten. References behave as
+//! in other spreadsheets:
+//!
+//! | reference | after the sort |
+//! |---|---|
+//! | from a sorted cell to its own row | its own row |
+//! | from a sorted cell to another sorted row, without `$` | the row at the same distance |
+//! | from a filled-down formula to the row above or below the range | the row at the same distance |
+//! | from any other cell, or with `$` | the same address |
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX, SORT_ENTRY_BYTES_MAX};
+use yrs::Any;
+
+use super::anchors::Reanchored;
+use super::dimensions::base36;
+use super::{Axis, CellRange, EditError, Position};
+use crate::formula::convert::{replace_references, shown};
+use crate::grid::address::{Corner, Part, Reference};
+use crate::grid::anchor::SLOT;
+use crate::grid::sort_log::{HOLD, LogEntry, SORT};
+use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument};
+
+impl SheetDocument {
+    /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells beside
+    /// the range stay in place.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many,
+    /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also if the sheet does
+    /// not exist or the document is broken.
+    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<Edit, EditError> {
+        if order.len() > SHEET_LINES_AT_ONCE_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let (here, rows) = (self.sheet(sheet)?, range.first_row..range.last_row + 1);
+        let targets = targets(&rows, order).ok_or(EditError::Beyond)?;
+        if order.iter().copied().eq(rows.clone()) {
+            return Ok(self.begin());
+        }
+        if here.merges().any(|merged| merged.first_row < rows.end && rows.start <= merged.last_row) {
+            return Err(EditError::Merged);
+        }
+        let slots: Option<Vec<_>> = rows.clone().map(|row| here.rows.slot_at(row)).collect();
+        let slots = slots.ok_or(EditError::Beyond)?;
+        let sources: Vec<_> = order.iter().map(|row| slots[row - rows.start]).collect();
+        let pinned = columns_beside(here, range);
+        let (reanchored, relative) = self.affected_formulas(here, range, &pinned);
+        let wanted = self.wanted(here, relative.iter().map(|key| (here, *key)), |at, target| {
+            at.and_then(|at| self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows))
+        });
+        let sort =
+            LogEntry { rewrites: !relative.is_empty(), ..here.rows.sorts.sort(&slots, &sources, &pinned) };
+        let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached(here));
+
+        let mut edit = self.begin();
+        self.mark_moving(&mut edit, sheet, true)?;
+        self.put_attributes(&mut edit, sheet, Axis::Row, entries)?;
+        self.undo_stacks.lock().sorted(sheet, if pinned.is_empty() { Vec::new() } else { slots });
+        self.put_reanchored(&mut edit, reanchored)?;
+        self.put_wanted(&mut edit, wanted)?;
+        // A rule or an image within a single sorted row moves with it.
+        let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
+        self.put_attached(&mut edit, sheet, &attached, |at| {
+            (at.rows() > 1 || !is_sorted(&at)).then_some(at)
+        })?;
+        self.mark_moving(&mut edit, sheet, false)?;
+        Ok(edit)
+    }
+
+    /// Keeps concurrent sorts from putting other rows into slots that are being moved or deleted.
+    pub(super) fn hold(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        slots: Vec<DimensionKey>,
+    ) -> Result<(), EditError> {
+        if slots.is_empty() {
+            return Ok(());
+        }
+        let rows = &self.sheet(sheet)?.rows;
+        let entry = (self.log_key(0, HOLD), Some(encode(rows, rows.sorts.hold(slots))?));
+        self.without_undo(|document| document.put_attributes(edit, sheet, Axis::Row, vec![entry]))
+    }
+
+    /// Returns the attribute writes that add a sort to the log, after a checkpoint if one is due.
+    pub(super) fn log_writes(
+        &self,
+        rows: &Dimension,
+        mut sort: LogEntry,
+    ) -> Result<Vec<(String, Option<Any>)>, EditError> {
+        let (checkpoint, mut writes) = (rows.sorts.checkpoint(), Vec::new());
+        if !rows.sorts.has_room(checkpoint.as_ref(), &sort) {
+            return Err(EditError::TooLarge);
+        }
+        if let Some(checkpoint) = checkpoint {
+            sort.time = checkpoint.time + 1;
+            writes.extend(checkpoint.after.iter().map(|key| (key.clone(), None)));
+            writes.push((self.log_key(1, SORT), Some(encode(rows, checkpoint)?)));
+        }
+        writes.push((self.log_key(0, SORT), Some(encode(rows, sort)?)));
+        Ok(writes)
+    }
+
+    /// Returns a unique key for the `index`th entry of the next transaction.
+    fn log_key(&self, index: u64, suffix: &str) -> String {
+        let client = self.document.client();
+        format!("{}-{}{suffix}", base36(client), base36(u64::from(self.document.clock(client)) + index))
+    }
+
+    /// Returns a reference of the formula at `(row, col)` after a sort has taken it to the row `to`.
+    fn sorted_reference(
+        &self,
+        here: &Sheet,
+        (row, col): (usize, usize),
+        target: &Reference,
+        to: usize,
+        rows: &Range<usize>,
+    ) -> Option<Reference> {
+        let (within, copied) = (along(target, row, to, rows), along(target, row, to, &(0..SHEET_ROWS_MAX)));
+        // The first cell of a running balance reads the row above the list, but is a copy of the others.
+        let is_filled = |row| self.workbook.is_filled_down(here, Position { row, col });
+        let read = CellRange::from(target);
+        let is_adjacent = read.first_row <= row + 1 && row <= read.last_row + 1;
+        if within != copied && is_adjacent && (is_filled(row) || is_filled(row + 1)) {
+            copied
+        } else {
+            within
+        }
+    }
+
+    /// Finds the references to single rows that must keep their address, and anchors them to their slots.
+    /// Also returns the sorted formulas that depend on the order, such as running totals.
+    fn affected_formulas(
+        &self,
+        here: &Sheet,
+        range: CellRange,
+        pinned: &BTreeSet<String>,
+    ) -> (Reanchored, BTreeSet<CellKey>) {
+        let (rows, mut relative) = (range.first_row..range.last_row + 1, BTreeSet::new());
+        let reanchored = self.reanchored(|stored, home| {
+            let own = home.filter(|(sheet, _)| sheet.id() == here.id()).map(|(_, key)| key);
+            let sorted =
+                own.and_then(|key| Some((key, here.position(key).filter(|at| range.contains(*at))?)));
+            replace_references(stored, |reference| {
+                reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
+                let (target, [one, other]) = (shown(here, reference)?, reference.rows()?);
+                let row = target.first.row?.position;
+                let follows_row =
+                    one == other && !one.starts_with(SLOT) && !pinned.contains(reference.column());
+                if let Some((key, at)) = sorted
+                    && self.sorted_reference(here, at, &target, at.0 + 1, &rows) != Some(target)
+                {
+                    let is_own_row = follows_row && row == at.0 && reference.absolute_rows() == [false; 2];
+                    relative.extend((!is_own_row).then_some(key));
+                    return None;
+                }
+                let slot = here.rows.slot_at(row).filter(|_| follows_row && rows.contains(&row))?;
+                let anchor = format!("{SLOT}{}", here.rows.id(slot));
+                Some(reference.with_rows(&anchor, &anchor).to_text())
+            })
+        });
+        (reanchored, relative)
+    }
+}
+
+fn encode(rows: &Dimension, entry: LogEntry) -> Result<Any, EditError> {
+    let json = serde_json::to_string(&entry.map(|row| rows.id(row))).ok();
+    json.filter(|json| json.len() <= SORT_ENTRY_BYTES_MAX).map(Any::from).ok_or(EditError::TooLarge)
+}
+
+/// Returns the new position of each row, or `None` if `order` is not a permutation of `rows`.
+fn targets(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
+    let mut targets = (order.len() == rows.len()).then(|| vec![None; order.len()])?;
+    for (row, target) in order.iter().zip(rows.clone()) {
+        *targets.get_mut(row.checked_sub(rows.start)?)? = Some(target);
+    }
+    targets.into_iter().collect()
+}
+
+/// Returns the ids of the columns that have content, formatting or notes beside a range.
+fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
+    let is_beside = |key: &CellKey| {
+        here.cols.position(key.col).is_some_and(|col| !(range.first_col..=range.last_col).contains(&col))
+            && here
+                .rows
+                .position(key.row)
+                .is_some_and(|row| (range.first_row..=range.last_row).contains(&row))
+    };
+    let keys = here.cells.keys().chain(here.styles.keys()).chain(here.notes.keys().copied());
+    let columns: BTreeSet<_> = keys.filter(is_beside).map(|key| key.col).collect();
+    columns.into_iter().map(|col| here.cols.id(col).into_owned()).collect()
+}
+
+/// Returns a reference of a formula whose row moves together with other rows. `None` if it leads out of the
+/// sheet.
+fn along(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
+    if let (Some(first), Some(last)) = (target.first.row, target.last.and_then(|last| last.row)) {
+        let is_all = first.position <= rows.start && rows.end <= last.position + 1;
+        // A part of all rows stays a part of all rows. A sum up to the own row has only one `$`.
+        if is_all && first.absolute == last.absolute {
+            return Some(*target);
+        }
+    }
+    let part = |part: Option<Part>| match part {
+        Some(part) if !part.absolute && rows.contains(&part.position) => {
+            let position = (part.position + to).checked_sub(from).filter(|at| *at < SHEET_ROWS_MAX)?;
+            Some(Some(Part { position, ..part }))
+        }
+        part => Some(part),
+    };
+    let corner = |corner: Corner| Some(Corner { row: part(corner.row)?, ..corner });
+    let last = match target.last {
+        Some(last) => Some(corner(last)?),
+        None => None,
+    };
+    Some(Reference { first: corner(target.first)?, last })
+}

@@ -1,0 +1,128 @@
+//! Assignments of rows to slots. See `docs/decisions/sort-log.md`.
+
+use std::collections::{BTreeMap, HashSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use foldhash::fast::FixedState;
+
+use super::dimension::DimensionKey;
+
+/// The row in each slot. A row that no sort has displaced is in the slot with its own key.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Permutation {
+    /// `(slot, row)` of the displaced rows, ascending.
+    by_slot: Vec<(DimensionKey, DimensionKey)>,
+    /// `(row, slot)` of the same rows, ascending.
+    by_row: Vec<(DimensionKey, DimensionKey)>,
+}
+
+impl Permutation {
+    /// Returns the row in a slot.
+    pub(crate) fn row(&self, slot: DimensionKey) -> DimensionKey {
+        look_up(&self.by_slot, slot)
+    }
+
+    /// Returns the slot of a row.
+    pub(crate) fn slot(&self, row: DimensionKey) -> DimensionKey {
+        look_up(&self.by_row, row)
+    }
+
+    /// Returns the slots that hold a displaced row.
+    pub(crate) fn displaced(&self) -> impl ExactSizeIterator<Item = DimensionKey> {
+        self.by_slot.iter().map(|(slot, _)| *slot)
+    }
+
+    /// Converts runs of slots to the runs of rows in them. Some runs may be empty.
+    pub(crate) fn runs(&self, slots: &[Range<DimensionKey>]) -> Vec<Range<DimensionKey>> {
+        let mut rows = Vec::with_capacity(slots.len() + self.by_slot.len());
+        for run in slots {
+            let mut next = run.start;
+            let first = self.by_slot.partition_point(|(slot, _)| *slot < run.start);
+            for &(slot, row) in self.by_slot[first..].iter().take_while(|(slot, _)| *slot < run.end) {
+                rows.extend((next < slot).then_some(next..slot));
+                rows.push(row..row + 1);
+                next = slot + 1;
+            }
+            rows.push(next..run.end);
+        }
+        rows
+    }
+
+    /// Puts those of `rows` that are in one of `slots` into the given order. They only trade slots with each
+    /// other, so the result is a permutation for any input, and no row enters or leaves `slots`.
+    pub(crate) fn sorted(&self, slots: &[DimensionKey], rows: &[DimensionKey]) -> Permutation {
+        if slots.iter().map(|slot| self.row(*slot)).eq(rows.iter().copied()) {
+            return self.clone();
+        }
+        let mut remaining: HashSet<DimensionKey, FixedState> = slots.iter().copied().collect();
+        let rows = rows.iter().map(|row| (*row, self.slot(*row))).filter(|(_, slot)| remaining.remove(slot));
+        let (rows, mut vacated): (Vec<_>, HashSet<_, FixedState>) = rows.unzip();
+        let mut by_slot = self.by_slot.clone();
+        by_slot.retain(|(slot, _)| !vacated.contains(slot));
+        let targets = slots.iter().copied().filter(|slot| vacated.remove(slot));
+        by_slot.extend(targets.zip(rows).filter(|(slot, row)| slot != row));
+        by_slot.sort_unstable();
+        let mut by_row: Vec<_> = by_slot.iter().map(|(slot, row)| (*row, *slot)).collect();
+        by_row.sort_unstable();
+        Permutation { by_slot, by_row }
+    }
+}
+
+fn look_up(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> DimensionKey {
+    pairs.binary_search_by_key(&key, |pair| pair.0).map_or(key, |index| pairs[index].1)
+}
+
+/// The combined result of all sorts in a sheet.
+///
+/// Cells beside a sorted range stay in their slots while the rows move. In their columns, the row in a
+/// cell's stored key therefore differs from the row that shows the cell.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Arrangement {
+    pub(crate) rows: Arc<Permutation>,
+    /// Columns that did not move with the rows, by id. Columns with the same history share a permutation.
+    pub(crate) columns: BTreeMap<String, Arc<Permutation>>,
+}
+
+impl Arrangement {
+    /// Returns the permutation of the stored rows in a column.
+    pub(crate) fn column(&self, id: &str) -> &Arc<Permutation> {
+        self.columns.get(id).unwrap_or(&self.rows)
+    }
+
+    /// Returns the row that shows the cell with this stored key.
+    pub(crate) fn shown_row(&self, stored: DimensionKey, column: &str) -> DimensionKey {
+        self.columns.get(column).map_or(stored, |own| self.rows.row(own.slot(stored)))
+    }
+
+    /// The inverse of [`Self::shown_row`].
+    pub(crate) fn stored_row(&self, shown: DimensionKey, column: &str) -> DimensionKey {
+        self.columns.get(column).map_or(shown, |own| own.row(self.rows.slot(shown)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn arbitrary_sorts_never_lose_a_row_or_touch_other_slots(
+            sorts in vec((vec(0..9u32, 0..12), vec(0..9u32, 0..12)), 1..5),
+        ) {
+            let mut current = Permutation::default();
+            for (slots, rows) in sorts {
+                let next = current.sorted(&slots, &rows);
+                for slot in 0..9 {
+                    prop_assert_eq!(next.slot(next.row(slot)), slot);
+                    prop_assert!(slots.contains(&slot) || next.row(slot) == current.row(slot));
+                }
+                prop_assert!(next.runs(&[0..4, 4..9]).into_iter().flatten().eq((0..9).map(|it| next.row(it))));
+                current = next;
+            }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Tests the sort log and growing ranges. Random pairs of commands are tested in the editor crate.
+
+use super::*;
+use crate::style::rules::{Operand, Rule, Test};
+
+/// Returns two users who share these tab-separated rows.
+fn users_with(rows: &str) -> Vec<SheetDocument> {
+    let mut all = people(2);
+    let rows = rows.lines().enumerate();
+    let cells =
+        rows.flat_map(|(row, line)| line.split('\t').zip(0..).map(move |(text, col)| (at(row, col), text)));
+    all[0].type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
+    sync_all(&mut all);
+    all
+}
+
+/// Synchronizes the users, and returns the first four cells of a column.
+fn column(all: &mut [SheetDocument], col: usize) -> String {
+    sync_all(all);
+    let reloaded = Workbook::of_state(&all[0].document().snapshot().unwrap()).unwrap();
+    all.iter().for_each(|user| assert_eq!(seen(user), seen_in(&reloaded)));
+    typed(&all[0], range(0, col, 3, col)).join(",")
+}
+
+fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> Edit {
+    user.sort_rows(FIRST_SHEET, range(0, 0, 2, last_col), &order).unwrap()
+}
+
+#[test]
+fn cells_beside_a_sort_stay_in_place_and_can_be_edited_and_referenced_concurrently() {
+    let mut all = users_with("c\tx\na\ty\nb\tz");
+    sort(&mut all[0], 0, [1, 2, 0]);
+    all[1]
+        .type_all(FIRST_SHEET, &[(at(0, 0), "C"), (at(0, 1), "X"), (at(3, 1), "=B1&COUNTA(A1:A3)")])
+        .unwrap();
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["a,b,C,", "X,y,z,=B1&COUNTA(A1:A3)"]);
+    assert!(!all[0].undo().unwrap().is_partial);
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["C,a,b,", "X,y,z,=B1&COUNTA(A1:A3)"]);
+}
+
+#[test]
+fn references_keep_their_address_through_two_concurrent_sorts() {
+    let mut all = users_with("3\t=A1/$A$1\n1\t=A2/$A$1\n2\t=A3/$A$1\n=A1+A2");
+    let first = sort(&mut all[0], 1, [1, 2, 0]);
+    sort(&mut all[1], 1, [0, 2, 1]);
+    assert_eq!(warnings(&first, &mut all[1]), []);
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["3,2,1,=A1+A2", "=A1/$A$1,=A2/$A$1,=A3/$A$1,"]);
+}
+
+#[test]
+fn both_users_are_warned_when_they_sort_running_totals_concurrently() {
+    let mut all = users_with("3\t=SUM(A$1:A1)\n1\t=SUM(A$1:A2)\n2\t=SUM(A$1:A3)");
+    let edits = [sort(&mut all[1], 1, [1, 2, 0]), sort(&mut all[0], 1, [0, 2, 1])];
+    for (edit, user) in edits.iter().zip(&mut all) {
+        assert_eq!(warnings(edit, user), [Change::Reordered(FIRST_SHEET.into())]);
+    }
+}
+
+#[test]
+fn a_row_that_is_moved_away_during_a_sort_is_the_one_that_leaves_the_total() {
+    let mut all = users_with("3\n1\n2\n=SUM(A1:A3)");
+    sort(&mut all[0], 0, [2, 1, 0]);
+    all[1].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 4).unwrap();
+    assert_eq!(column(&mut all, 0), "2,1,=SUM(A1:A2),3");
+}
+
+#[test]
+fn checkpoints_bound_the_log_and_can_be_undone() {
+    let mut all = users_with("c\tx\na\ty\nb\tz");
+    all[1].type_into(FIRST_SHEET, at(0, 1), "offline").unwrap();
+    (0..70).for_each(|_| _ = sort(&mut all[0], 0, [1, 2, 0]));
+    let state = all[0].document().snapshot().unwrap();
+    assert!(state.len() < 6_000, "{} bytes", state.len());
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["a,b,c,", "offline,y,z,"]);
+    (0..70).for_each(|_| assert!(!all[0].undo().unwrap().is_partial));
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["c,a,b,", "offline,y,z,"]);
+}
+
+#[test]
+fn cut_cells_take_their_references_along_after_a_sort() {
+    let mut all = users_with("3\n1\n2\n=SUM(A1:A2)+A1+A3");
+    sort(&mut all[0], 0, [1, 2, 0]);
+    let cut = all[0].cut(FIRST_SHEET, range(0, 0, 1, 0)).unwrap();
+    all[0].paste(FIRST_SHEET, range(1, 2, 1, 2), &cut).unwrap();
+    assert_eq!(column(&mut all, 0), ",,3,=SUM(C2:C3)+C2+A3");
+}
+
+#[test]
+fn running_totals_and_moving_averages_do_not_grow_with_a_table() {
+    let mut all = users_with("a\tb\tc\n1\t=SUM(A$2:A2)\t=AVERAGE(A1:A2)\n2\t=SUM(A$2:A3)\t=AVERAGE(A2:A3)");
+    all[0].make_table(FIRST_SHEET, range(0, 0, 2, 2)).unwrap();
+    all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
+    assert_eq!(column(&mut all, 1), "b,=SUM(A$2:A2),=SUM(A$2:A3),=SUM(A$2:A4)");
+    assert_eq!(column(&mut all, 2), "c,=AVERAGE(A1:A2),=AVERAGE(A2:A3),=AVERAGE(A3:A4)");
+}
+
+#[test]
+fn a_table_that_was_stored_without_a_tag_grows_for_concurrent_users() {
+    let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
+    let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
+    all[0].change(&mut Edit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored)).unwrap();
+    sync_all(&mut all);
+    for user in &mut all {
+        let row = action::DimensionRange { axis: Axis::Row, at: 3, count: 1 };
+        user.add_rows(FIRST_SHEET, row, &[(at(3, 0), "30")], Vec::new()).unwrap();
+    }
+    assert_eq!(column(&mut all, 2), "=SUM(A2:A5),,,");
+    assert_eq!(all[1].workbook().table("Old").unwrap().1.range.name(), "A1:A5");
+}
+
+/// Returns two users with a table in A1:B3.
+fn users_with_table(rows: &str) -> Vec<SheetDocument> {
+    let mut all = users_with(rows);
+    all[0].make_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap();
+    all
+}
+
+#[test]
+fn a_formula_that_joins_a_table_does_not_grow_onto_its_own_row() {
+    let mut all = users_with_table("a\tb\n1\t1\n2\t2");
+    all[0]
+        .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
+        .unwrap();
+    assert_eq!(column(&mut all, 1), "b,1,2,=COUNTIF(A2:A3,A4)/SUM($A$2:$A$4)");
+
+    let mut all = users_with_table("a\tb\n1\t1\n2\t2\n=SUM($A$2:$A$3)");
+    all[0].define_name(FIRST_SHEET, "Table1", "=A1:B20").unwrap();
+    assert_eq!(column(&mut all, 0), "a,1,2,=SUM($A$2:$A$3)");
+}
+
+#[test]
+fn ranges_of_one_formula_keep_the_same_height() {
+    let mut all =
+        users_with_table("a\tb\t\t=SUMPRODUCT(A2:A3,F2:F3)\n1\t1\t\t=SUMPRODUCT(A2:A3,B2:B3)\n2\t2");
+    all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
+    assert_eq!(column(&mut all, 3), "=SUMPRODUCT(A2:A3,F2:F3),=SUMPRODUCT(A2:A4,B2:B4),,");
+}
+
+#[test]
+fn a_moved_table_does_not_reach_back_to_its_deleted_last_row() {
+    let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
+    user.insert_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
+    user.type_into(FIRST_SHEET, at(8, 0), "3").unwrap();
+    user.delete_dimension(FIRST_SHEET, Axis::Row, 8, 1).unwrap();
+    user.move_dimension(FIRST_SHEET, Axis::Row, 5, 3, 0).unwrap();
+    assert_eq!(user.workbook().table("Table1").unwrap().1.range.name(), "A1:B3");
+}
+
+#[test]
+fn undoing_a_narrow_and_a_wide_sort_restores_the_formulas() {
+    let mut all = users_with("3\t=A1\n1\t=A2\n2\t=A3");
+    for last_col in [1, 0] {
+        sort(&mut all[0], last_col, [1, 2, 0]);
+    }
+    (0..2).for_each(|_| _ = all[0].undo().unwrap());
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), ["3,1,2,", "=A1,=A2,=A3,"]);
+}
+
+#[test]
+fn undoing_a_checkpoint_restores_the_sorts_of_other_users() {
+    let mut all = users_with("a\nb\nc");
+    (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
+    let before = column(&mut all, 0);
+    sort(&mut all[0], 0, [2, 1, 0]);
+    all[0].delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
+    (0..2).for_each(|_| _ = all[0].undo().unwrap());
+    assert_eq!(column(&mut all, 0), before);
+}
+
+#[test]
+fn a_running_balance_still_reads_the_row_above_after_a_sort() {
+    let mut all = users_with("\t100\n3\t=B1+A2\n1\t=B2+A3\n2\t=B3+A4");
+    all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[2, 3, 1]).unwrap();
+    assert_eq!([0, 1].map(|col| column(&mut all, col)), [",1,2,3", "100,=B1+A2,=B2+A3,=B3+A4"]);
+}
+
+#[test]
+fn the_formula_of_a_conditional_format_survives_a_sort_and_grows_with_its_table() {
+    let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
+    user.sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
+    let values = vec![Operand::Text("=$B2>AVERAGE($B$2:$B$3)".into())];
+    user.add_rule(FIRST_SHEET, range(1, 0, 2, 1), &Rule { test: Test::Formula, values, ..Rule::default() })
+        .unwrap();
+    user.type_into(FIRST_SHEET, at(3, 1), "3").unwrap();
+    user.sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[3, 1, 2]).unwrap();
+    let sheet = &user.workbook().sheets()[0];
+    assert_eq!(sheet.rules()[0].shown_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
+}
