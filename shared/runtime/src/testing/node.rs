@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::process::Process;
 use super::wire::Wire;
-use super::{binary, ports};
+use super::{binary, ports, wait};
 use crate::fs::create_dir_all;
 
 /// The program of a node.
@@ -67,8 +67,10 @@ impl Node {
     pub fn copied_in(&self, parent: &Path) -> Node {
         let port = ports::free_port();
         let dir = parent.join(port.to_string());
-        let copied = Command::new("cp").arg("-r").args([&self.dir, &dir]).status().expect("cp");
-        assert!(copied.success(), "cp -r {} {}", self.dir.display(), dir.display());
+        // cp fails if the running server renames a temporary file meanwhile.
+        wait::until("the server's files are copied", || {
+            Command::new("cp").arg("-rT").args([&self.dir, &dir]).status().expect("cp").success()
+        });
         let options = self.options.clone();
         let mut node = Node { program: self.program, port, tls_port: None, dir, options, process: None };
         node.start();
