@@ -26,7 +26,7 @@ const LABEL: usize = 4;
 const STRUCTURAL: [&str; 9] =
     ["sort", "move", "insert", "insert_after", "delete", "append_rows", "type", "set_values", "define_name"];
 
-/// What a user meant with a command.
+/// The intended effect of a command on the records.
 #[derive(Debug)]
 enum Intent {
     Nothing,
