@@ -15,6 +15,9 @@ use super::guard::{Broken, Document, LOCAL};
 /// Edits with a shorter pause between them are one step of undo, milliseconds (Yjs `captureTimeout`).
 const STEP_MS: u64 = 500;
 
+/// Origin of an edit that corrects the previous one. Undo tracks it, and observers see it.
+pub(crate) const AMENDMENT: &str = "amendment";
+
 const OBSERVER: &str = "undo";
 
 /// The undo and redo stacks of one list.
@@ -55,7 +58,7 @@ impl Undo {
         let clock = now_ms.clone();
         let mut manager = UndoManager::with_options(Options {
             capture_timeout_millis: STEP_MS,
-            tracked_origins: [LOCAL.into()].into(),
+            tracked_origins: [LOCAL.into(), AMENDMENT.into()].into(),
             init_undo_stack: steps.into_iter().map(|step| step.0).collect(),
             timestamp: Arc::new(move || clock.load(Ordering::Relaxed)),
             ..Options::default()
@@ -85,6 +88,15 @@ impl Undo {
         self.manager.reset();
     }
 
+    /// Merges the last step into the one before it.
+    pub(crate) fn merge_last(&mut self, document: &Document, scope: &impl AsRef<Branch>) {
+        let mut steps = self.manager.undo_stack().to_vec();
+        if let Some((last, previous)) = steps.pop().zip(steps.last_mut()) {
+            previous.merge(last, |(), ()| {});
+        }
+        *self = Undo::new(document, scope, steps.into_iter().map(ListUndoEntry));
+    }
+
     /// Returns the next step in this direction.
     pub fn next(&self, direction: Direction) -> Option<ListUndoEntry> {
         self.stack(direction).last().cloned().map(ListUndoEntry)
@@ -95,6 +107,11 @@ impl Undo {
             Direction::Undo => self.manager.undo_stack(),
             Direction::Redo => self.manager.redo_stack(),
         }
+    }
+
+    /// Returns true if the next step in this direction had inserted something.
+    pub(crate) fn has_insertions(&self, direction: Direction) -> bool {
+        self.stack(direction).last().is_some_and(|step| !step.insertions().diff(step.deletions()).is_empty())
     }
 
     /// Returns true if there is a step in this direction.

@@ -300,8 +300,17 @@ impl Document {
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
     ) -> Result<(T, Option<Vec<u8>>), Broken> {
+        self.edit_as(engine::LOCAL, change)
+    }
+
+    /// Edits in a transaction with this origin.
+    pub(crate) fn edit_as<T>(
+        &mut self,
+        origin: &str,
+        change: impl FnOnce(&mut TransactionMut<'_>) -> T,
+    ) -> Result<(T, Option<Vec<u8>>), Broken> {
         self.usable()?;
-        let outcome = engine::transact(&self.doc, engine::LOCAL, |txn| {
+        let outcome = engine::transact(&self.doc, origin, |txn| {
             let result = change(txn);
             (result, txn.has_changes().then(|| txn.encode_update_v1()))
         });

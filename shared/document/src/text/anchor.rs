@@ -7,6 +7,7 @@ use shared::protocol::lib0::NUMBER_MAX;
 use yrs::{Assoc, ID, IndexScope, IndexedSequence, ReadTxn, StickyIndex, TextRef};
 
 use super::CONTENT;
+use crate::update::walk::Id;
 
 /// A position in a text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +51,17 @@ impl Anchor {
         let item = content.sticky_index(txn, unit, assoc).and_then(|index| index.id().copied());
         let item = item.map(|id| AnchorId { client: id.client.get(), clock: id.clock });
         Anchor { nested: None, tname: Some(CONTENT.to_owned()), item, assoc: number }
+    }
+
+    /// Attaches a position to a character, which may have been deleted.
+    pub(super) fn attached_to(Id { client, clock }: Id, side: Side) -> Anchor {
+        let assoc = if side == Side::Before { -1 } else { 0 };
+        Anchor { nested: None, tname: None, item: Some(AnchorId { client, clock }), assoc }
+    }
+
+    /// Returns the character that it is attached to.
+    pub(super) fn character(&self) -> Option<Id> {
+        self.item.map(|AnchorId { client, clock }| Id { client, clock })
     }
 
     /// Returns its current position, in UTF-16 units, or `None` if it is not in this text or not known yet.

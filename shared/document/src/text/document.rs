@@ -1,5 +1,7 @@
 //! A text document as a window uses it: local edits by position, remote edits as steps, undo, and anchors.
 
+use std::ops::Range;
+
 use shared::protocol::state_vector::ClientId;
 use yrs::{Map, MapRef, Text, TextRef, Transact, WriteTxn};
 
@@ -11,7 +13,7 @@ use super::visible::VisibleText;
 use super::{CONTENT, with_lf};
 use crate::guard::{Applied, Broken, Document};
 use crate::rich::{self, RichTextError};
-use crate::undo::{Direction, Undo};
+use crate::undo::{AMENDMENT, Direction, Undo};
 use crate::update::BadUpdate;
 use crate::{Kind, META};
 
@@ -27,13 +29,15 @@ pub struct TextDocument {
     typed: Option<(char, usize)>,
 }
 
-/// A change by undo or redo.
+/// A change by undo, redo or a repair.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TextChange {
     /// The update to publish.
     pub update: Vec<u8>,
     /// The steps for the visible text.
     pub steps: Vec<Delta>,
+    /// True if it reverts a step that had inserted something, even if others have deleted that since.
+    pub had_insertions: bool,
 }
 
 impl TextDocument {
@@ -114,21 +118,58 @@ impl TextDocument {
         let at = at.min(self.visible.len());
         let deleted = deleted.min(self.visible.len() - at);
         self.choose_step(inserted.parse().ok(), at, now_ms);
-        let unit = self.visible.utf16_of(at);
-        let units = self.visible.utf16_of(at + deleted) - unit;
-        let content = &self.content;
-        let outcome = self.document.edit(|txn| {
-            let unit = unit as u32;
-            if units > 0 {
-                content.remove_range(txn, unit, units as u32);
-            }
-            if !inserted.is_empty() {
-                content.insert(txn, unit, &inserted);
+        self.splice_all([(at..at + deleted, &*inserted)])
+    }
+
+    /// Replaces sorted, disjoint ranges in one update. Undo ignores a repair that only deletes. One that
+    /// inserts corrects the user's latest edit, and is undone with it.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
+    pub fn repair(&mut self, splices: &[(Range<usize>, String)]) -> Result<Option<TextChange>, Broken> {
+        let amends = splices.iter().any(|(_, text)| !text.is_empty());
+        if amends {
+            self.end_undo_step();
+        }
+        let (content, visible) = (&self.content, &self.visible);
+        let outcome = self.document.edit_as(if amends { AMENDMENT } else { "repair" }, |txn| {
+            for (range, text) in splices.iter().rev() {
+                let [start, end] = [range.start, range.end].map(|at| visible.utf16_of(at) as u32);
+                content.remove_range(txn, start, end - start);
+                content.insert(txn, start, text);
             }
         });
         let ((), update) = self.checked(outcome)?;
-        self.visible.splice(at, deleted, &inserted);
-        Ok(update)
+        if amends {
+            self.undo.merge_last(&self.document, &self.content);
+        }
+        let steps = self.take_observed()?;
+        Ok(update.map(|update| TextChange { update, steps, had_insertions: false }))
+    }
+
+    /// Makes several replacements, one after the other, in one update. Peers never see half of a command.
+    /// Line ends must be LF.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
+    pub fn splice_all<'a>(
+        &mut self,
+        splices: impl IntoIterator<Item = (Range<usize>, &'a str)>,
+    ) -> Result<Option<Vec<u8>>, Broken> {
+        let (content, visible) = (&self.content, &mut self.visible);
+        let outcome = self.document.edit(|txn| {
+            for (range, text) in splices {
+                let [start, end] = [range.start, range.end].map(|at| visible.utf16_of(at) as u32);
+                if start < end {
+                    content.remove_range(txn, start, end - start);
+                }
+                content.insert(txn, start, text);
+                visible.splice(range.start, range.len(), text);
+            }
+        });
+        Ok(self.checked(outcome)?.1)
     }
 
     /// Appends a `doc` node or one block to a [rich text](crate::rich), in the dialect of its editor. An
@@ -247,10 +288,11 @@ impl TextDocument {
     }
 
     fn go(&mut self, direction: Direction) -> Result<Option<TextChange>, Broken> {
+        let had_insertions = self.undo.has_insertions(direction);
         let outcome = self.undo.go(direction, &mut self.document);
         let update = self.checked(outcome)?;
         let steps = self.take_observed()?;
-        Ok(update.map(|update| TextChange { update, steps }))
+        Ok(update.map(|update| TextChange { update, steps, had_insertions }))
     }
 
     fn take_observed(&mut self) -> Result<Vec<Delta>, Broken> {

@@ -9,10 +9,12 @@
 //! - [`contents`]: documents of any program, as text and as JSON.
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
+//! - `authorship`: who inserted a character, and what they had seen.
 //! - `observed`: changes that the merge engine reports, and their conversion to deltas.
 //! - `long_text` (feature `testing`): a long text, as many people would have typed it.
 
 pub mod anchor;
+mod authorship;
 pub mod contents;
 pub mod delta;
 mod document;
