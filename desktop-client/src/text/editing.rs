@@ -43,8 +43,7 @@ impl Editing {
         let [anchor, head] = [buffer.selection_bound(), buffer.get_insert()]
             .map(|mark| text.byte_of(buffer.iter_at_mark(&mark).offset() as usize));
         let Some(edit) = rule(&text.to_string(), Selection { anchor, head }) else { return false };
-        input
-            .change(edit.splices.iter().map(|it| (it.chars.start as i32..it.chars.end as i32, &it.text[..])));
+        input.run_command(&edit.splices);
         let place = |at: usize| buffer.iter_at_offset(edit.text[..at].chars().count() as i32);
         buffer.select_range(&place(edit.selection.head), &place(edit.selection.anchor));
         view.scroll_mark_onscreen(&buffer.get_insert());

@@ -14,6 +14,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::VisibleText;
+use rustidocs_markdown::{Splice, fit_to_table};
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 
@@ -31,6 +32,9 @@ pub(super) struct Input {
     pub(super) handle: DocumentHandle,
     outgoing: Outgoing,
     restart: Restart,
+    edited: Box<dyn Fn()>,
+    /// True while the view hides the pipes of tables, so that typing must not break them.
+    pub(super) shows_grids: Cell<bool>,
     /// True while remote changes are applied. The signals that they cause are not edits.
     applying: Cell<bool>,
     /// True while an input method composes letters at the caret.
@@ -58,6 +62,8 @@ impl Input {
             outgoing: Outgoing::new(handle.clone()),
             handle,
             restart: Restart::default(),
+            edited: Box::new(edited.clone()),
+            shows_grids: Cell::new(false),
             applying: Cell::new(false),
             composing: Cell::new(false),
             failed: Cell::new(false),
@@ -144,6 +150,31 @@ impl Input {
         self.close_undo_group();
     }
 
+    /// Applies a command's changes as one undo step and one update, so that peers never see half of them.
+    pub(super) fn run_command(&self, splices: &[Splice]) {
+        if self.text().len_bytes() + splices.iter().map(|it| it.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
+            self.too_long.set(true);
+        } else if !splices.is_empty() {
+            self.close_undo_group();
+            let update = self.replica.borrow_mut().splice_all(splices);
+            self.applying.set(true);
+            self.change(
+                splices.iter().map(|it| (offset(it.chars.start)..offset(it.chars.end), &it.text[..])),
+            );
+            self.applying.set(false);
+            self.hand_over(update);
+        }
+        (self.edited)();
+    }
+
+    /// Repairs Markdown markup that has just collided, and publishes the repair.
+    pub(super) fn repair(&self) {
+        let repaired = self.replica.borrow_mut().repair();
+        let Ok(Undone { changes, update }) = repaired else { return self.failed.set(true) };
+        self.show(&changes);
+        update.into_iter().for_each(|update| self.outgoing.push(update));
+    }
+
     /// Applies updates of others, and shows them.
     pub(super) fn receive(&self, updates: &[Bytes]) {
         let applied = self.replica.borrow_mut().apply(updates);
@@ -211,15 +242,27 @@ impl Input {
             self.too_long.set(true);
             return true;
         }
-        if text.contains(['\r', '\u{2029}']) {
-            // Lines end with LF in every document. A pasted text may have other line ends.
+        if let Some(adapted) = self.adapted(at, text) {
             buffer.stop_signal_emission_by_name("insert-text");
-            buffer.insert(at, &text.replace("\r\n", "\n").replace(['\r', '\u{2029}'], "\n"));
+            buffer.insert(at, &adapted);
             return false;
         }
         let update = self.replica.borrow_mut().splice(position(at.offset()), 0, text);
         self.hand_over(update);
         true
+    }
+
+    /// Returns the text to insert instead of this one, if any.
+    fn adapted(&self, at: &gtk::TextIter, text: &str) -> Option<String> {
+        if text.contains(['\r', '\u{2029}']) {
+            // Lines end with LF in every document. A pasted text may have other line ends.
+            return Some(text.replace("\r\n", "\n").replace(['\r', '\u{2029}'], "\n"));
+        }
+        let mut line = self.buffer.iter_at_offset((at.offset() - 1).max(0));
+        line.set_line_offset(0);
+        let passage = (self.shows_grids.get() && line.char() == '|')
+            .then(|| self.passage(&(line.offset()..at.offset())))?;
+        fit_to_table(&passage.source, passage.byte(at.offset()), text)
     }
 
     fn delete(&self, start: i32, end: i32) -> bool {

@@ -69,6 +69,22 @@ impl Fixture {
 }
 
 #[test]
+fn a_command_is_one_update_and_its_collision_is_repaired_for_everyone() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.inserts(0, "- Title");
+        fixture.tells();
+        fixture.ben_splices(0, 2, "## ");
+        fixture.input.run_command(&[Splice { chars: 0..2, text: "## ".into() }]);
+        assert_eq!(fixture.tells(), 1);
+        fixture.hears();
+        fixture.input.repair();
+        fixture.tells();
+        assert_eq!([fixture.seen(), fixture.ben.visible().to_string()], ["## Title"; 2]);
+    });
+}
+
+#[test]
 fn what_is_typed_is_told_once_and_what_is_heard_is_not_told_again() {
     on_display(|| {
         let mut fixture = Fixture::new();

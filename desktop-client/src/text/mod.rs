@@ -8,6 +8,7 @@
 //! - [`figures`]: loads pictures, ranges, charts and the table of contents. [`drawing`] lays them out.
 //!   [`pictures`] and [`ranges`] insert them.
 //! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
+//! - [`tables`]: the table menu, and the caret in a grid.
 //! - [`choices`]: source view and zoom, which are remembered.
 //! - [`find`]: search and replace. [`spelling`]: the spell check.
 //! - [`comments`]: marks the words of threads.
@@ -51,6 +52,7 @@ mod preview;
 mod ranges;
 mod spelling;
 mod statistics;
+mod tables;
 mod tags;
 mod tools;
 mod view;
@@ -197,6 +199,7 @@ impl Component for TextPage {
         match input {
             PageInput::Updates(updates) => {
                 self.input.receive(&updates);
+                self.repair();
                 self.tell_editable();
                 self.place_carets();
                 self.count_soon(&sender);
@@ -217,10 +220,12 @@ impl Component for TextPage {
             PageInput::Retry => self.input.retry(),
             PageInput::Undo if self.editable => {
                 self.input.undo();
+                self.repair();
                 self.reveal_caret();
             }
             PageInput::Redo if self.editable => {
                 self.input.redo();
+                self.repair();
                 self.reveal_caret();
             }
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
@@ -296,6 +301,12 @@ impl TextPage {
     /// Returns the whole text.
     pub fn source(&self) -> String {
         self.input.text().to_string()
+    }
+
+    fn repair(&self) {
+        if self.editable && self.tools.is_markdown() {
+            self.input.repair();
+        }
     }
 
     fn tell_editable(&self) {

@@ -5,12 +5,12 @@ use std::rc::Rc;
 
 use gtk::graphene::{Point, Rect};
 use gtk::prelude::*;
-use gtk::{gdk, gsk};
+use gtk::{gdk, gsk, pango};
 use relm4::gtk;
 
 use super::carets::fill_rounded;
 use super::drawing::Drawing;
-use super::tags::{LINE, SHADE};
+use super::tags::{LINE, Look, SHADE};
 
 /// Distance by which the background of code is wider than the column on each side, pixels.
 const SHADE_OVERHANG: f32 = 10.0;
@@ -19,6 +19,8 @@ const SHADE_OVERHANG: f32 = 10.0;
 #[derive(Debug, Clone)]
 pub(super) enum Ornament {
     Bullet(i32),
+    /// The number of a list item, which ends at this position.
+    Number(i32, u64),
     /// The box over `[ ]`: true if the task is done.
     Task(i32, bool),
     /// The bar beside a line of a quote.
@@ -39,6 +41,8 @@ pub(super) enum Ornament {
         rows: Vec<i32>,
         /// The borders of the columns, pixels from the left margin.
         edges: Vec<i32>,
+        /// The content of each cell, by row.
+        cells: Vec<Vec<Range<i32>>>,
     },
 }
 
@@ -56,7 +60,8 @@ impl Ornament {
         };
         match *self {
             // Finding a letter lays out its line.
-            Ornament::Bullet(at) | Ornament::Task(at, _) | Ornament::Bar(at) if !is_seen(at) => {}
+            Ornament::Bullet(at) | Ornament::Number(at, _) | Ornament::Task(at, _) | Ornament::Bar(at)
+                if !is_seen(at) => {}
             Ornament::Figure { at, above, ref drawing } => {
                 if is_seen(at) {
                     drawing.draw(view.upcast_ref(), snapshot, &corner(view, at, above));
@@ -66,6 +71,7 @@ impl Ornament {
                 let dot = square(&letter(view, at), 0.3);
                 fill_rounded(snapshot, &dot, dot.width() / 2.0, &view.style_context().color());
             }
+            Ornament::Number(end, number) => draw_number(view, snapshot, end, number),
             Ornament::Task(at, is_done) => draw_box(view, snapshot, &task_box(view, at), is_done),
             Ornament::Bar(at) => {
                 let (top, height) = line(at);
@@ -80,7 +86,7 @@ impl Ornament {
                 let area = Rect::new(left, top, width, last + height - top).inset_r(-SHADE_OVERHANG, 0.0);
                 fill_rounded(snapshot, &area, 8.0, &SHADE);
             }
-            Ornament::Grid { ref rows, ref edges } => {
+            Ornament::Grid { ref rows, ref edges, .. } => {
                 let width = edges.last().map_or(0.0, |right| *right as f32);
                 for (index, at) in rows.iter().enumerate().filter(|(_, at)| is_seen(**at)) {
                     let (top, height) = line(*at);
@@ -128,6 +134,21 @@ fn corner(view: &gtk::TextView, at: i32, above: f32) -> Point {
 
 fn task_box(view: &gtk::TextView, at: i32) -> Rect {
     square(&letter(view, at + 1), 0.85)
+}
+
+fn draw_number(view: &gtk::TextView, snapshot: &gtk::Snapshot, end: i32, number: u64) {
+    let (layout, attributes) = (view.create_pango_layout(Some(&number.to_string())), pango::AttrList::new());
+    Look::Fixed.font().into_iter().for_each(|attribute| attributes.insert(attribute));
+    layout.set_attributes(Some(&attributes));
+    // It has the colour of the dot after it, and the baseline of the item's text.
+    let color = view.buffer().iter_at_offset(end).tags().iter().rev().find_map(|tag| tag.foreground_rgba());
+    let lower = (view.create_pango_layout(Some("0")).baseline() - layout.baseline()) / pango::SCALE;
+    let (top, _) = view.line_yrange(&view.buffer().iter_at_offset(end));
+    snapshot.save();
+    snapshot
+        .translate(&Point::new(letter(view, end).x() - layout.pixel_size().0 as f32, (top + lower) as f32));
+    snapshot.append_layout(&layout, &color.unwrap_or_else(|| view.style_context().color()));
+    snapshot.restore();
 }
 
 fn draw_box(view: &gtk::TextView, snapshot: &gtk::Snapshot, area: &Rect, is_done: bool) {

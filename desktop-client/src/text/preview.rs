@@ -17,6 +17,7 @@ use super::figures::{Figures, Subject};
 use super::input::Input;
 use super::ornaments::{Ornament, heading_at, task_at};
 use super::passage::Passage;
+use super::tables::beside_text;
 use super::tags::{Look, Tags};
 use super::view::DocumentView;
 
@@ -28,6 +29,8 @@ const LINE_HEIGHT_MIN: i32 = 18;
 const STYLED_CHARS_MAX: i32 = 20_000;
 /// Room between the content of a cell and its borders, pixels.
 const CELL_PADDING: i32 = 12;
+/// Width of an empty column without its padding, pixels.
+const CELL_WIDTH_MIN: i32 = 36;
 /// Most cells whose width is remembered.
 const WIDTHS_MAX: usize = 10_000;
 
@@ -56,9 +59,11 @@ pub(super) struct Preview {
     carets: Cell<[i32; 2]>,
     /// The scene that the tags are for. `None` after an edit.
     styled: RefCell<Option<Scene>>,
-    /// Widths of cells in pixels, by their source and by whether they are in the head.
-    widths: RefCell<HashMap<(String, bool), i32>>,
+    /// Widths of cells in pixels, by their source and their looks.
+    widths: RefCell<HashMap<(String, Looks), i32>>,
 }
+
+type Looks = Vec<(Look, Range<usize>)>;
 
 /// Everything but the text that the tags depend on.
 #[derive(PartialEq)]
@@ -140,8 +145,8 @@ impl Preview {
         }
     }
 
-    /// Ticks a task, follows the table of contents, or opens a link with Ctrl. Returns false if there is none
-    /// at this point.
+    /// Ticks a task, follows the table of contents, enters a table cell, or opens a link with Ctrl. Returns
+    /// false if there is none at this point.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
         let task = task_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);
@@ -156,6 +161,13 @@ impl Preview {
             let buffer = self.view.buffer();
             buffer.place_cursor(&buffer.iter_at_offset(self.input.text().scalar_of_byte(heading.at) as i32));
             self.view.scroll_to_mark(&buffer.get_insert(), 0.0, true, 0.0, 0.05);
+            return true;
+        }
+        if let Some(at) =
+            beside_text(&self.view, x, y).filter(|_| !modifiers.contains(gdk::ModifierType::SHIFT_MASK))
+        {
+            self.view.buffer().place_cursor(&self.view.buffer().iter_at_offset(at));
+            self.view.grab_focus();
             return true;
         }
         let is_asked = modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != Mode::Plain;
@@ -187,7 +199,8 @@ impl Preview {
         });
     }
 
-    fn update(&self) {
+    /// Styles now, unless the tags are up to date.
+    pub(super) fn update(&self) {
         let (view, buffer) = (&self.view, self.view.buffer());
         let caret = buffer.iter_at_mark(&buffer.get_insert());
         let before = self.carets.get();
@@ -226,10 +239,11 @@ impl Preview {
     fn style(&self, scene: &Scene, chars: Range<i32>) -> Vec<Ornament> {
         let passage = self.input.passage(&chars);
         let (wanted, carets) = (passage.bytes(&chars), scene.carets.map(|at| passage.byte(at)));
-        let spans = match scene.mode {
+        let mut spans = match scene.mode {
             Mode::Plain => Vec::new(),
             mode => spans(&passage.source, wanted.clone(), (mode == Mode::Live).then_some(carets)),
         };
+        spans.sort_by_key(|span| span.range.start);
         let mut styling = Styling {
             preview: self,
             passage: &passage,
@@ -272,6 +286,7 @@ impl Styling<'_> {
         let at = chars.start;
         self.ornaments.push(match &span.kind {
             Kind::Bullet => Ornament::Bullet(at),
+            Kind::Number(number) => Ornament::Number(chars.end, *number),
             Kind::Task(is_done) => Ornament::Task(at, *is_done),
             Kind::Bar => Ornament::Bar(at),
             Kind::Rule => Ornament::Rule(at),
@@ -328,12 +343,12 @@ impl Styling<'_> {
         let mut edges = vec![0];
         for column in 0..grid.aligns.len() {
             let widest = sizes.iter().filter_map(|row| row.get(column)).max().unwrap_or(&0);
-            edges.push(edges[column] + widest.max(&CELL_PADDING) + 2 * CELL_PADDING);
+            edges.push(edges[column] + widest.max(&CELL_WIDTH_MIN) + 2 * CELL_PADDING);
         }
         if edges.last().is_some_and(|right| *right > width) {
             return self.add(Look::Fixed, whole);
         }
-        let (pipe_width, mut read) = (self.measure("|", []), whole.start);
+        let (pipe_width, space_width, mut read) = (self.measure("|", []), self.measure(" ", []), whole.start);
         for (row, (cells, sizes)) in grid.rows.iter().zip(&sizes).enumerate() {
             let mut x = 0;
             for (column, ((pipe, content), size)) in cells.iter().zip(sizes).enumerate() {
@@ -351,25 +366,32 @@ impl Styling<'_> {
                     self.add(Look::Bold, content);
                 }
                 (x, read) = (start + size, content.end);
+                // The caret takes its height from the text around it.
+                if self.passage.source[read..].starts_with(' ') {
+                    (x, read) = (x + space_width, read + 1);
+                }
             }
         }
         self.add(Look::Hidden, &(read..whole.end));
         let starts = grid.rows.iter().filter_map(|cells| cells.first());
         let rows = starts.map(|(pipe, _)| self.passage.char(*pipe)).collect();
-        self.ornaments.push(Ornament::Grid { rows, edges });
+        let contents = |row: &Vec<_>| row.iter().map(|(_, content)| self.passage.chars(content)).collect();
+        self.ornaments.push(Ornament::Grid { rows, edges, cells: grid.rows.iter().map(contents).collect() });
     }
 
     fn cell_width(&self, content: &Range<usize>, is_head: bool) -> i32 {
         let words = &self.passage.source[content.clone()];
-        *self.preview.widths.borrow_mut().entry((words.to_owned(), is_head)).or_insert_with(|| {
-            let inside = self.spans.iter().filter(|it| content.contains(&it.range.start));
-            let looks = inside.flat_map(|Span { range, kind }| {
-                Look::of(kind)
-                    .iter()
-                    .map(|look| (*look, range.start - content.start..range.end - content.start))
-            });
-            self.measure(words, looks.chain(is_head.then_some((Look::Bold, 0..words.len()))))
-        })
+        // Delimiters show at the caret, so the source alone does not determine the width.
+        let first = self.spans.partition_point(|it| it.range.start < content.start);
+        let inside = self.spans[first..].iter().take_while(|it| it.range.start < content.end);
+        let looks = inside.flat_map(|Span { range, kind }| {
+            Look::of(kind).iter().map(|look| (*look, range.start - content.start..range.end - content.start))
+        });
+        let looks = looks.chain(is_head.then_some((Look::Bold, 0..words.len()))).collect();
+        let mut widths = self.preview.widths.borrow_mut();
+        *widths
+            .entry((words.to_owned(), looks))
+            .or_insert_with_key(|(_, looks)| self.measure(words, looks.clone()))
     }
 
     /// The width of words with these looks, pixels.

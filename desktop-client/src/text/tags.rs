@@ -30,7 +30,7 @@ pub(super) const SHADE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.13);
 pub(super) const LINE: gdk::RGBA = gdk::RGBA::new(0.5, 0.5, 0.5, 0.35);
 
 /// The look that one tag gives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Look {
     Heading(u8),
     Bold,
@@ -74,7 +74,9 @@ impl Look {
             Kind::Grid(_) | Kind::Embed(_) | Kind::Contents => &[],
             Kind::Mark => &[Look::Mark],
             Kind::Hidden => &[Look::Hidden],
-            Kind::Blank | Kind::Bullet | Kind::Task(_) | Kind::Bar | Kind::Rule => &[Look::Blank],
+            Kind::Blank | Kind::Bullet | Kind::Number(_) | Kind::Task(_) | Kind::Bar | Kind::Rule => {
+                &[Look::Blank]
+            }
         }
     }
 

@@ -13,7 +13,7 @@ use super::editing::Editing;
 use super::input::Input;
 use super::preview::{Mode, Preview};
 use super::view::DocumentView;
-use super::{choices, outline, pictures, ranges};
+use super::{choices, outline, pictures, ranges, tables};
 use crate::i18n::tr;
 use crate::sheet::tools::icons::drawn;
 use crate::ui::named::{menu_button, named};
@@ -103,7 +103,6 @@ impl Tools {
             ),
             (Command::TaskList, tr("Task list (Ctrl+Shift+9)"), TASK),
             (Command::Quote, tr("Quote"), QUOTE),
-            (Command::Table, tr("Table"), TABLE),
         ] {
             let button: gtk::Button = button(name, &icon);
             button.connect_clicked(glib::clone!(
@@ -116,6 +115,10 @@ impl Tools {
             ));
             tools.formats.append(&button);
         }
+        let table = button(tr("Table"), &TABLE);
+        tables::bind_button(&table, &tools.editing);
+        tables::keep_caret_in_cells(view, input);
+        tools.formats.append(&table);
         for (name, icon, choose) in [
             (tr("Picture"), PICTURE, pictures::choose as fn(&Editing)),
             (tr("Cells or chart of a sheet"), SHEET, ranges::choose),
@@ -180,6 +183,7 @@ impl Tools {
 
     fn show(&self) {
         self.root.set_visible(self.is_markdown.get());
+        self.input.shows_grids.set(self.is_markdown.get() && !self.source.is_active());
         self.preview.set_mode(match (self.is_markdown.get(), self.source.is_active()) {
             (false, _) => Mode::Plain,
             (true, true) => Mode::Source,
@@ -189,6 +193,13 @@ impl Tools {
 
     /// Runs a command. Returns false if it does not apply, so that the view gets the key.
     pub(super) fn run(&self, command: Command) -> bool {
+        if matches!(command, Command::Backspace | Command::Delete) {
+            // Fast typing can be ahead of the preview.
+            self.preview.update();
+            if !tables::is_in_grid(&self.view) {
+                return false;
+            }
+        }
         !self.input.is_composing() && self.editing.apply(|text, selection| edit(text, selection, command))
     }
 }
@@ -204,6 +215,8 @@ fn command_of(key: Key, code: u32, modifiers: ModifierType) -> Option<Command> {
         (false, false, false, Key::Return | Key::KP_Enter, _) => Command::Enter,
         (false, false, false, Key::Tab, _) => Command::Tab,
         (false, true, false, Key::Tab | Key::ISO_Left_Tab, _) => Command::BackTab,
+        (_, _, _, Key::BackSpace, _) => Command::Backspace,
+        (_, _, _, Key::Delete | Key::KP_Delete, _) => Command::Delete,
         (true, false, false, Key::b, _) => Command::Bold,
         (true, false, false, Key::i, _) => Command::Italic,
         (true, false, false, Key::e, _) => Command::Code,

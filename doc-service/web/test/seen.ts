@@ -29,12 +29,14 @@ export function parsed(doc: string, selection: { anchor: number; head?: number }
 /** Returns the text as a person sees it, with signs for what is drawn. */
 export function seen(state: EditorState): string {
   const { anchor, head } = state.selection.main
-  return spansOf(state, 0, state.doc.length, [anchor, head])
-    .filter(({ kind }) => kind in SIGNS || kind in BEHIND)
+  const spans = spansOf(state, 0, state.doc.length, [anchor, head])
+  return spans
+    .filter(span => !spans.some(({ kind, from, to }) => kind === 'grid' && from < span.from && span.from < to))
+    .filter(({ kind }) => kind === 'number' || kind in SIGNS || kind in BEHIND)
     .map(span => (span.kind in BEHIND ? { ...span, from: span.to } : span))
     .sort((one, other) => other.from - one.from || other.to - one.to)
     .reduce(
-      (text, { from, to, kind }) => text.slice(0, from) + (SIGNS[kind] ?? BEHIND[kind]) + text.slice(to),
+      (text, { from, to, kind, number }) => text.slice(0, from) + (number ?? SIGNS[kind] ?? BEHIND[kind]) + text.slice(to),
       state.doc.toString(),
     )
     .replaceAll('\n', '¶')

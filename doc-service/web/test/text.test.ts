@@ -8,8 +8,10 @@ import type { EditorView } from '@codemirror/view'
 import cases from '../../../shared/markdown/cases.tsv'
 import { commands } from '../src/text/commands'
 import { embedOf, insertBlock } from '../src/text/embeds'
+import { fitToTable } from '../src/text/grid'
 import { formOf } from '../src/text/languages'
 import { outline } from '../src/text/outline'
+import { caretInCell } from '../src/text/tables'
 import { read, seen } from './seen'
 
 for (const line of cases.split('\n').filter(line => line !== '' && !line.startsWith('#'))) {
@@ -27,6 +29,16 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
     if (name === 'block') {
       const state = read(before)
       return assert.deepEqual(state.update(insertBlock(state, state.selection.main.to, 'X')).state.toJSON(), read(after).toJSON())
+    }
+    if (name.startsWith('insert ')) {
+      const state = read(before)
+      const fitted = fitToTable(state, state.selection.main.head, name.slice('insert '.length).replaceAll('¶', '\n'))
+      return assert.equal(fitted?.replaceAll('\n', '¶') ?? 'no rule', after)
+    }
+    if (name === 'caret') {
+      const { doc, selection } = read(before)
+      const { anchor, head, empty } = selection.main
+      return assert.equal(caretInCell(doc, empty ? undefined : anchor, head), read(after).selection.main.head)
     }
     if (name === 'see') return assert.equal(seen(read(before)), after)
     const view = {

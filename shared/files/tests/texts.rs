@@ -275,3 +275,9 @@ fn a_picture_that_is_repeated_without_end_fills_no_memory() {
     text.add(&embed, Content::Picture(bytes)).unwrap();
     assert!(matches!(text.export(Format::Html), Err(FileError::TooLarge(_))));
 }
+
+#[test]
+fn exports_keep_typed_line_breaks_and_link_bare_urls() {
+    let html = Text::new("", "Ana\n~Lyon~\nwww.example.org").for_clipboard().unwrap();
+    assert!(html.contains("Ana<br />\n~Lyon~<br />\n<a href=\"https://www.example.org\">"), "{html}");
+}

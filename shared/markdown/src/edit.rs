@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use crate::tables::Align;
+
 /// A button or a key. A format is taken away where it is already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Command {
@@ -27,8 +29,22 @@ pub enum Command {
     TaskList,
     /// A quote.
     Quote,
-    /// Inserts an empty table.
+    /// Inserts an empty table, unless the caret is in one.
     Table,
+    /// Inserts a table row above the caret, but not above the header.
+    RowAbove,
+    /// Inserts a table row below the caret.
+    RowBelow,
+    /// Inserts a table column to the left of the caret.
+    ColumnLeft,
+    /// Inserts a table column to the right of the caret.
+    ColumnRight,
+    /// Aligns the table column at the caret.
+    Align(Align),
+    /// Stops Backspace at the start of a table cell.
+    Backspace,
+    /// Stops Delete at the end of a table cell.
+    Delete,
     /// Continues or ends a list or a quote. In a table, goes to the cell below.
     Enter,
     /// Indents items of a list. In a table, goes to the next cell.
@@ -92,6 +108,16 @@ impl Edit {
 
     pub(crate) fn insert(&mut self, at: usize, text: &str) {
         self.replace(at..at, text);
+    }
+
+    /// Makes disjoint replacements from left to right. All ranges refer to the current text.
+    pub(crate) fn replace_all(&mut self, mut changes: Vec<(Range<usize>, &str)>) {
+        changes.sort_by_key(|(range, _)| (range.start, range.end));
+        let length = self.text.len();
+        for (range, text) in changes {
+            let [start, end] = [range.start, range.end].map(|at| at + self.text.len() - length);
+            self.replace(start..end, text);
+        }
     }
 
     pub(crate) fn select(&mut self, range: Range<usize>) {

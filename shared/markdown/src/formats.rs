@@ -4,40 +4,12 @@ use std::ops::Range;
 
 use crate::edit::{Edit, Selection};
 use crate::lines::{self, Prefix, run};
-
-/// Puts marks around the selection, or takes them away. At the end of marked words, the caret steps out.
-pub(crate) fn around(edit: &mut Edit, mark: &str) {
-    let Selection { anchor, head } = edit.selection;
-    let (range, length) = (edit.selection.range(), mark.len());
-    // Markdown has no space between a mark and its words.
-    let selected = &edit.text[range.clone()];
-    let from = range.end - selected.trim_start().len();
-    let to = from + selected.trim().len();
-    let (left, right) = (&edit.text[..from], &edit.text[to..]);
-    // Two stars are bold and not italic, and three are both.
-    let is_mark = |count: usize| if length == 1 { count % 2 == 1 } else { count >= length };
-    let opens = is_mark(left.len() - left.trim_end_matches(&mark[..1]).len());
-    let closes = is_mark(run(right, mark));
-    let steps_out = from == to && closes && left.ends_with(|letter: char| !letter.is_whitespace());
-    let start = if opens && closes {
-        edit.replace(to..to + length, "");
-        edit.replace(from - length..from, "");
-        from - length
-    } else {
-        if !steps_out {
-            edit.insert(to, mark);
-            edit.insert(from, mark);
-        }
-        from + length
-    };
-    let end = start + to - from;
-    let (anchor, head) = if anchor <= head { (start, end) } else { (end, start) };
-    edit.selection = Selection { anchor, head };
-}
+use crate::{inline, tables};
 
 /// Begins each selected line with a mark, or takes it away. `mark` gets the index of the line.
 pub(crate) fn before(edit: &mut Edit, mark: impl Fn(usize) -> String) {
-    let old: Vec<_> = edit.selected_lines().into_iter().map(|line| line_mark(&edit.text, line)).collect();
+    let lines = edit.selected_lines().into_iter().filter(|line| !tables::is_row(&edit.text[line.clone()]));
+    let old: Vec<_> = lines.map(|line| line_mark(&edit.text, line)).collect();
     let has_all = old.iter().all(|old| kind_of(&edit.text[old.clone()]) == kind_of(&mark(0)));
     for (index, old) in old.into_iter().enumerate().rev() {
         edit.replace(old, &if has_all { String::new() } else { mark(index) });
@@ -45,7 +17,7 @@ pub(crate) fn before(edit: &mut Edit, mark: impl Fn(usize) -> String) {
 }
 
 /// The place of the mark of a heading, an item or a quote. These exclude each other.
-fn line_mark(text: &str, line: Range<usize>) -> Range<usize> {
+pub(crate) fn line_mark(text: &str, line: Range<usize>) -> Range<usize> {
     let start = line.start + run(&text[line.clone()], " \t");
     let rest = &text[start..line.end];
     let length = match (heading_level(rest), Prefix::of(rest)) {
@@ -84,8 +56,7 @@ pub(crate) fn next_heading(edit: &mut Edit) {
 pub(crate) fn link(edit: &mut Edit) {
     const ADDRESS: &str = "https://";
     let words = edit.selection.range();
-    edit.insert(words.end, &format!("]({ADDRESS})"));
-    edit.insert(words.start, "[");
+    edit.replace_all(vec![(words.start..words.start, "["), (words.end..words.end, &format!("]({ADDRESS})"))]);
     let address = words.end + "[](".len();
     edit.select(if words.is_empty() {
         words.end + 1..words.end + 1
@@ -95,10 +66,9 @@ pub(crate) fn link(edit: &mut Edit) {
 }
 
 pub(crate) fn code(edit: &mut Edit) {
-    let [first, .., last] = &edit.selected_lines()[..] else { return around(edit, "`") };
+    let [first, .., last] = &edit.selected_lines()[..] else { return inline::toggle(edit, "`") };
     let Selection { anchor, head } = edit.selection;
-    edit.insert(last.end, "\n```");
-    edit.insert(first.start, "```\n");
+    edit.replace_all(vec![(first.start..first.start, "```\n"), (last.end..last.end, "\n```")]);
     let inside = |at: usize| at.min(last.end) + "```\n".len();
     edit.selection = Selection { anchor: inside(anchor), head: inside(head) };
 }

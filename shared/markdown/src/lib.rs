@@ -1,12 +1,14 @@
 //! Markdown for people who write it: how a text looks, and what keys and buttons do to it.
 //!
-//! The crate knows no widgets and no documents. Positions count bytes. The page in the browser has the same
-//! rules in TypeScript, and `cases.tsv` tests both.
+//! The crate has no widgets. Positions count bytes. The web app has the same rules in TypeScript, and
+//! `cases.tsv` tests both.
 //!
 //! # Layout
 //!
+//! - `dialect`: the parser that the editor and the exports share.
 //! - `spans`: the live preview, as styled parts of the source.
-//! - `edit`: commands, and the changes that they make. `formats`, `lists` and `tables` have their rules.
+//! - `edit`: commands and their changes. The rules are in `inline`, `formats`, `lists` and `tables`.
+//! - `repair`: cleans up markup that several users inserted at the same place.
 //! - `embeds`: what `![words](address)` shows. `pictures`: the files that a text may hold.
 //! - `outline`: the headings of a text.
 //! - `lines`: lines, and the marks at their start.
@@ -20,22 +22,27 @@
 //! assert_eq!(bold.map(|edit| edit.text).as_deref(), Some("a **word**"));
 //! ```
 
+mod dialect;
 mod edit;
 mod embeds;
 mod formats;
+mod inline;
 mod lines;
 mod lists;
 mod outline;
 mod pictures;
+mod repair;
 mod spans;
 mod tables;
 
+pub use dialect::{OPTIONS, parse};
 pub use edit::{Command, Edit, Selection, Splice};
 pub use embeds::Embed;
 pub use outline::{Heading, outline};
 pub use pictures::{BadPicture, PICTURE_BYTES_MAX, PICTURES_MAX, Picture};
-pub use spans::{Grid, Kind, OPTIONS, Span, restart, spans};
-pub use tables::Align;
+pub use repair::{Cause, repair};
+pub use spans::{Grid, Kind, Span, restart, spans};
+pub use tables::{Align, caret_in_cell, fit_to_table};
 
 /// Endings of titles that mean plain text or source code. The page has them in `text/languages.ts`.
 const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
@@ -59,9 +66,9 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
         spans(text, at..at, None).iter().any(is_around)
     };
     match command {
-        Command::Bold => formats::around(&mut edit, "**"),
-        Command::Italic => formats::around(&mut edit, "*"),
-        Command::Strike => formats::around(&mut edit, "~~"),
+        Command::Bold => inline::toggle(&mut edit, "**"),
+        Command::Italic => inline::toggle(&mut edit, "*"),
+        Command::Strike => inline::toggle(&mut edit, "~~"),
         Command::Code => formats::code(&mut edit),
         Command::Link => formats::link(&mut edit),
         Command::NextHeading => formats::next_heading(&mut edit),
@@ -70,9 +77,20 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
         Command::NumberedList => formats::before(&mut edit, |line| format!("{}. ", line + 1)),
         Command::TaskList => formats::before(&mut edit, |_| "- [ ] ".into()),
         Command::Quote => formats::before(&mut edit, |_| "> ".into()),
-        Command::Table => tables::insert(&mut edit),
-        Command::Enter | Command::Tab | Command::BackTab if in_code() => return None,
-        Command::Enter => tables::down(&mut edit).or_else(|| lists::go_on(&mut edit))?,
+        Command::Table => tables::insert(&mut edit)?,
+        _ if in_code() => return None,
+        Command::RowAbove => tables::insert_row(&mut edit, false)?,
+        Command::RowBelow => tables::insert_row(&mut edit, true)?,
+        Command::ColumnLeft => tables::insert_column(&mut edit, false)?,
+        Command::ColumnRight => tables::insert_column(&mut edit, true)?,
+        Command::Align(align) => tables::align(&mut edit, align)?,
+        Command::Backspace => tables::guard_border(&mut edit, false)?,
+        Command::Delete => tables::guard_border(&mut edit, true)?,
+        Command::Enter => {
+            let has_moved = inline::leave(&mut edit);
+            (tables::down(&mut edit).or_else(|| lists::go_on(&mut edit)))
+                .or_else(|| has_moved.then(|| edit.insert(edit.selection.head, "\n")))?;
+        }
         Command::Tab => tables::walk(&mut edit, true).or_else(|| lists::indent(&mut edit, true))?,
         Command::BackTab => tables::walk(&mut edit, false).or_else(|| lists::indent(&mut edit, false))?,
     }
@@ -84,7 +102,7 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
 pub fn insert_block(text: &str, selection: Selection, at: usize, block: &str) -> Option<Edit> {
     text.get(selection.range()).and(text.get(at..))?;
     let mut edit = Edit { text: text.to_owned(), selection, splices: Vec::new() };
-    let end = lines::at(text, at).end;
+    let end = tables::end_of_block(text, at);
     let (left, right) = text.split_at(end);
     let ends = left.len() - left.trim_end_matches('\n').len();
     let before = if ends == left.len() { "" } else { &"\n\n"[ends.min(2)..] };

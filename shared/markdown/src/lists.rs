@@ -16,7 +16,7 @@ pub(crate) fn go_on(edit: &mut Edit) -> Option<()> {
     if !text[content..line.end].trim().is_empty() {
         let task = if prefix.task.is_empty() { "" } else { "[ ] " };
         edit.insert(selected.start, &format!("\n{}{}{task}", prefix.lead, prefix.marker));
-        renumber(edit);
+        renumber(edit, 1);
     } else if prefix.is_item() && item_above(text, line.start, |lead| lead < prefix.lead.len()).is_some() {
         indent(edit, false)?;
     } else {
@@ -46,10 +46,10 @@ pub(crate) fn indent(edit: &mut Edit, inwards: bool) -> Option<()> {
         .take_while(|(start, lead)| *start == first.start || *start < selected.end || *lead > depth)
         .filter(|(_, lead)| *lead >= depth)
         .collect();
-    for (start, _) in moved.into_iter().rev() {
+    for (start, _) in moved.iter().rev() {
         edit.replace(start + depth.min(wanted)..start + depth, &" ".repeat(wanted.saturating_sub(depth)));
     }
-    renumber(edit);
+    renumber(edit, moved.len());
     Some(())
 }
 
@@ -62,8 +62,10 @@ fn item_above(text: &str, at: usize, test: impl Fn(usize) -> bool) -> Option<Pre
         .find(|prefix| prefix.is_item() && test(prefix.lead.len()))
 }
 
-/// Counts the items around the caret anew. The outermost list keeps its first number.
-fn renumber(edit: &mut Edit) {
+/// Numbers `count` lines from the start of the selection. The other items are numbered when they are
+/// rendered, because concurrent rewrites of a number would add up.
+fn renumber(edit: &mut Edit, count: usize) {
+    let own: Vec<_> = lines::from(&edit.text, edit.selection.range().start).take(count + 1).collect();
     // The indentation and the last number of each open list.
     let mut open: Vec<(usize, Option<u64>)> = Vec::new();
     let mut changes = Vec::new();
@@ -79,9 +81,14 @@ fn renumber(edit: &mut Edit) {
         let number = written.map(|own| last.map_or(if open.is_empty() { own } else { 1 }, |last| last + 1));
         open.push((depth, number));
         let start = line.start + depth;
-        changes.extend(number.map(|number| (start..start + prefix.digits().len(), number.to_string())));
+        // The following item may have become the first of a nested list, which must start at 1.
+        let is_own =
+            own.iter().position(|it| *it == line).is_some_and(|index| index < count || last.is_none());
+        if let Some(number) = number.filter(|_| is_own) {
+            // Unlike two numbers, two whole markers can be told apart if they collide.
+            let rest = &prefix.marker[prefix.digits().len()..];
+            changes.push((start..start + prefix.marker.len(), format!("{number}{rest}")));
+        }
     }
-    for (digits, number) in changes.into_iter().rev() {
-        edit.replace(digits, &number);
-    }
+    edit.replace_all(changes.iter().map(|(range, marker)| (range.clone(), &marker[..])).collect());
 }

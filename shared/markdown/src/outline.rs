@@ -1,8 +1,8 @@
 //! The headings of a text.
 
-use pulldown_cmark::{Event, Parser, Tag, TagEnd};
+use pulldown_cmark::{Event, Tag, TagEnd};
 
-use crate::spans::OPTIONS;
+use crate::dialect::parse;
 
 /// Most headings in an outline. Nobody finds one in a longer list.
 const HEADINGS_MAX: usize = 500;
@@ -21,7 +21,7 @@ pub struct Heading {
 /// Returns the first headings that have words.
 pub fn outline(text: &str) -> Vec<Heading> {
     let (mut headings, mut open) = (Vec::new(), None);
-    for (event, range) in Parser::new_ext(text, OPTIONS).into_offset_iter() {
+    for (event, range) in parse(text) {
         match (event, &mut open) {
             (Event::Start(Tag::Heading { level, .. }), _) => {
                 open = Some(Heading { at: range.start, level: level as u8, words: String::new() });
@@ -29,7 +29,7 @@ pub fn outline(text: &str) -> Vec<Heading> {
             (Event::Text(words) | Event::Code(words), Some(heading)) => heading.words.push_str(&words),
             (Event::InlineMath(tex), Some(heading)) => heading.words.extend(["$", &tex, "$"]),
             (Event::FootnoteReference(label), Some(heading)) => heading.words.push_str(&label),
-            (Event::SoftBreak, Some(heading)) => heading.words.push(' '),
+            (Event::HardBreak, Some(heading)) => heading.words.push(' '),
             (Event::End(TagEnd::Heading(_)), _) => {
                 headings.extend(open.take().filter(|it| !it.words.is_empty()))
             }

@@ -2,27 +2,21 @@
 
 use std::ops::Range;
 
-use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Parser, Tag, TagEnd};
 
+use crate::dialect::{OPTIONS, adapt};
 use crate::embeds::Embed;
 use crate::lines::{self, Prefix, run};
-use crate::tables::{Align, cells, content};
-
-/// The additions of GitHub Flavored Markdown, with footnotes and mathematics.
-pub const OPTIONS: Options = Options::ENABLE_TABLES
-    .union(Options::ENABLE_STRIKETHROUGH)
-    .union(Options::ENABLE_TASKLISTS)
-    .union(Options::ENABLE_FOOTNOTES)
-    .union(Options::ENABLE_MATH);
-
-/// Longest address without marks that is a link, bytes.
-const ADDRESS_BYTES_MAX: usize = 2_048;
+use crate::tables::{Align, cell_around, cells, content};
 
 /// Longest label of a footnote, characters.
 const LABEL_CHARS_MAX: usize = 100;
 
 /// Most text that is parsed before and behind the wanted part. Only a block of code can be longer.
 const CONTEXT_BYTES_MAX: usize = 8 * 1024;
+
+/// Longest numbered list that is parsed from its first item, which determines all its numbers.
+const LIST_BYTES_MAX: usize = 256 * 1024;
 
 /// Deepest element that gets a look. Each quote reads all its lines, so endless ones would stop the window.
 const DEPTH_MAX: usize = 32;
@@ -77,6 +71,8 @@ pub enum Kind {
     Blank,
     /// A mark that is drawn as a bullet.
     Bullet,
+    /// The digits of a list item that is drawn with this number instead.
+    Number(u64),
     /// A mark that is drawn as the box of a task: true if the task is done.
     Task(bool),
     /// A mark that is drawn as the bar beside a quote.
@@ -106,7 +102,7 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
     let far_link = |link: BrokenLink| (link.link_type == LinkType::Reference).then(|| ("".into(), "".into()));
     let parser = Parser::new_with_broken_link_callback(&text[start..end], OPTIONS, Some(far_link));
     let mut walk = Walk { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
-    for (event, range) in parser.into_offset_iter() {
+    for (event, range) in adapt(&text[start..end], parser.into_offset_iter()) {
         walk.take(event, start + range.start..start + range.end);
     }
     walk.spans
@@ -115,7 +111,7 @@ pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Ve
 /// Finds a line at or before a position from which a parser needs nothing that is above it. Returns its
 /// first byte.
 pub fn restart(text: &str, position: usize) -> usize {
-    let (mut found, mut at, mut follows_gap) = (0, 0, true);
+    let (mut found, mut at, mut follows_gap, mut is_in_list) = (0, 0, true, false);
     // The indentation and the marks of the open fence.
     let mut fence: Option<(usize, &str)> = None;
     for line in text.split_inclusive('\n') {
@@ -127,7 +123,12 @@ pub fn restart(text: &str, position: usize) -> usize {
         // A fence in a list ends with its item.
         fence = fence.filter(|(opened, _)| rest.is_empty() || depth >= *opened);
         let is_far = position - found > CONTEXT_BYTES_MAX;
-        if fence.is_none() && !rest.is_empty() && depth == 0 && (follows_gap || is_far) {
+        let was_in_list = is_in_list;
+        if depth == 0 {
+            is_in_list = !Prefix::of(line).digits().is_empty() || (is_in_list && !follows_gap);
+        }
+        let continues_list = was_in_list && is_in_list && position - found <= LIST_BYTES_MAX;
+        if fence.is_none() && !rest.is_empty() && depth == 0 && (follows_gap || is_far) && !continues_list {
             found = at;
         }
         if rest.starts_with("```") || rest.starts_with("~~~") {
@@ -159,10 +160,6 @@ struct Walk<'a> {
 impl<'a> Walk<'a> {
     fn take(&mut self, event: Event<'a>, range: Range<usize>) {
         let whole = self.trimmed(range.clone());
-        let is_literal = |tag: &Tag| matches!(tag, Tag::CodeBlock(_) | Tag::Link { .. } | Tag::Image { .. });
-        if matches!(event, Event::Text(_)) && !self.open.iter().rev().take(DEPTH_MAX).any(is_literal) {
-            self.bare_links(range.clone());
-        }
         match event {
             Event::Start(tag) => return self.open.push(tag),
             Event::End(_) => {
@@ -172,17 +169,10 @@ impl<'a> Walk<'a> {
             }
             Event::Code(_) => self.enclosed(whole.clone(), Kind::Code, run(&self.text[whole], "`")),
             Event::Rule => self.mark(whole.clone(), Kind::Rule, &whole),
-            // In `$5-$6` there are prices.
-            Event::InlineMath(_) if self.text[range.end..].starts_with(|it: char| it.is_ascii_digit()) => {}
             Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, Kind::Math),
             Event::FootnoteReference(_) => self.footnote(range.start, "]"),
-            // The parser leaves out the backslash of an escape.
-            Event::Text(_) if self.read < range.start && self.text[..range.start].ends_with('\\') => {
-                self.mark(range.start - 1..range.start, Kind::Hidden, &(range.start - 1..range.start + 1));
-            }
-            // The footnote itself may be outside the parsed part.
-            Event::Text(words) if &*words == "[" && !matches!(self.open.last(), Some(Tag::CodeBlock(_))) => {
-                self.footnote(range.start, "]");
+            Event::Text(_) if !matches!(self.open.last(), Some(Tag::CodeBlock(_))) => {
+                self.words(range.clone())
             }
             _ => {}
         }
@@ -195,8 +185,11 @@ impl<'a> Walk<'a> {
         match tag {
             Tag::Emphasis => self.enclosed(whole, Kind::Emphasis, 1),
             Tag::Strong => self.enclosed(whole, Kind::Strong, 2),
-            Tag::Strikethrough if source.starts_with("~~") => self.enclosed(whole, Kind::Strike, 2),
+            Tag::Strikethrough => self.enclosed(whole, Kind::Strike, 2),
             Tag::Link { link_type: LinkType::Shortcut, .. } => {}
+            Tag::Link { link_type: LinkType::Autolink, dest_url, .. } if !source.starts_with('<') => {
+                self.add(whole, Kind::Link(dest_url.into_string()));
+            }
             Tag::Link { link_type: LinkType::Email, dest_url, .. } => {
                 self.enclosed(whole, Kind::Link(format!("mailto:{dest_url}")), 1);
             }
@@ -262,23 +255,15 @@ impl<'a> Walk<'a> {
         self.add(whole, Kind::Link(address));
     }
 
-    /// Adds the addresses without marks that begin in these words (GFM, "Autolinks (extension)").
-    fn bare_links(&mut self, words: Range<usize>) {
-        let mut read = words.start;
-        for (at, _) in self.text[words.clone()].match_indices("http") {
-            let (start, rest) = (words.start + at, &self.text[words.start + at..]);
-            if start < read || !(rest.starts_with("http://") || rest.starts_with("https://")) {
-                continue;
-            }
-            let rest = &rest[..rest.floor_char_boundary(ADDRESS_BYTES_MAX)];
-            let mut address =
-                rest.split(|it: char| it.is_whitespace() || "<|".contains(it)).next().unwrap_or(rest);
-            address = address.trim_end_matches(['?', '!', '.', ',', ':', '*', '_', '~']);
-            if address.matches(')').count() > address.matches('(').count() {
-                address = address.strip_suffix(')').unwrap_or(address);
-            }
-            read = start + address.len();
-            self.add(start..read, Kind::Link(address.to_owned()));
+    fn words(&mut self, words: Range<usize>) {
+        // The parser omits the backslash of an escape.
+        let is_escaped = self.read < words.start && self.text[..words.start].ends_with('\\');
+        if is_escaped {
+            self.mark(words.start - 1..words.start, Kind::Hidden, &(words.start - 1..words.start + 1));
+        }
+        // A footnote's definition may be outside the parsed part.
+        for (at, _) in self.text[words.clone()].match_indices("[^").filter(|(at, _)| *at > 0 || !is_escaped) {
+            self.footnote(words.start + at, "]");
         }
     }
 
@@ -301,6 +286,10 @@ impl<'a> Walk<'a> {
     }
 
     fn item(&mut self, start: usize) {
+        let number = match self.open.last_mut() {
+            Some(Tag::List(Some(next))) => Some(std::mem::replace(next, *next + 1)),
+            _ => None,
+        };
         let line = lines::at(self.text, start);
         let prefix = Prefix::of(&self.text[start..line.end]);
         if !prefix.is_item() {
@@ -311,6 +300,9 @@ impl<'a> Walk<'a> {
         self.add(line.start..start + prefix.len(), Kind::Prefix);
         if is_numbered {
             self.add(sign.clone(), Kind::Mark);
+        }
+        if let Some(number) = number.filter(|number| prefix.digits().parse() != Ok(*number)) {
+            self.mark(sign.start..sign.end - 1, Kind::Number(number), &sign);
         }
         if !prefix.task.is_empty() {
             let both = marker.start..marker.end + "[ ]".len();
@@ -357,17 +349,40 @@ impl<'a> Walk<'a> {
         let lines: Vec<_> =
             lines::from(text, whole.start).take_while(|line| line.start < whole.end).collect();
         let mut rows: Vec<_> = lines.iter().map(|line| cells(text, line.clone())).collect();
+        let columns = rows.first().map_or(0, Vec::len);
         let is_plain = lines.iter().all(|line| text[line.clone()].starts_with('|'))
-            && rows.windows(2).all(|pair| pair[0].len() == pair[1].len());
-        if self.is_shown(&whole) || !is_plain || rows.len() < 2 {
+            && rows
+                .iter()
+                .flat_map(|row| row.iter().skip(columns))
+                .all(|extra| content(text, extra).is_empty());
+        rows.iter_mut().for_each(|row| row.truncate(columns));
+        // The pipes show while they are being typed or selected.
+        let is_in_cell = self.carets.is_some_and(|[one, other]| {
+            (lines.iter().zip(&rows).enumerate()).any(|(index, (line, row))| {
+                let is_complete = row.len() == columns && text[line.clone()].ends_with('|');
+                let is_beside = is_complete && one == other && [line.start, line.end].contains(&one);
+                index != 1
+                    && (is_beside
+                        || cell_around(text, line.clone(), one.min(other)..one.max(other)).is_some())
+            })
+        });
+        if (self.is_shown(&whole) && !is_in_cell)
+            || !is_plain
+            || rows.get(1).is_none_or(|row| row.len() < columns)
+        {
             // Hidden marks would move the pipes.
             let inside = self.spans.iter_mut().rev().take_while(|span| span.range.start >= whole.start);
             inside.filter(|span| span.kind == Kind::Hidden).for_each(|span| span.kind = Kind::Mark);
             return self.add(whole, Kind::Table);
         }
         let aligns = rows.remove(1).into_iter().map(|dashes| Align::of(&text[dashes])).collect();
-        let row =
-            |cells: &Vec<Range<usize>>| cells.iter().map(|it| (it.start - 1, content(text, it))).collect();
+        let carets = self.carets.unwrap_or_default();
+        let visible = |cell: &Range<usize>| {
+            // A space that was just typed must move the caret.
+            let (content, inside) = (content(text, cell), carets.into_iter().filter(|at| *at <= cell.end));
+            (cell.start - 1, content.start..inside.fold(content.end, usize::max))
+        };
+        let row = |cells: &Vec<Range<usize>>| cells.iter().map(visible).collect();
         self.add(whole, Kind::Grid(Grid { aligns, rows: rows.iter().map(row).collect() }));
     }
 

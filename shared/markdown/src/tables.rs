@@ -1,14 +1,18 @@
-//! Tables: a new one, and the walk from cell to cell, which puts the pipes below each other.
+//! Table commands. They never pad cells to align the pipes, because concurrent rewrites would add up.
 
 use std::ops::Range;
 
 use crate::edit::Edit;
 use crate::lines::{self, run};
+use crate::spans::{Kind, Span, spans};
 
-const EMPTY_TABLE: &str = "|     |     |     |\n| --- | --- | --- |\n|     |     |     |";
+const EMPTY_TABLE: &str = "|  |  |  |\n| --- | --- | --- |\n|  |  |  |";
 
-/// Narrowest column: the room for `:-:`.
-const WIDTH_MIN: usize = 3;
+/// An empty cell with its closing pipe.
+pub(crate) const EMPTY_CELL: &str = "  |";
+
+/// The index of the delimiter row, which is never shown.
+const DELIMITER: usize = 1;
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,47 +61,156 @@ pub(crate) fn content(text: &str, cell: &Range<usize>) -> Range<usize> {
     start..start + words.len()
 }
 
-/// Inserts a table below the line of the caret, with empty lines around it.
-pub(crate) fn insert(edit: &mut Edit) {
-    let at = lines::at(&edit.text, edit.selection.head).end;
+pub(crate) fn is_row(line: &str) -> bool {
+    line.trim_start_matches(' ').starts_with('|')
+}
+
+pub(crate) fn is_delimiter_row(line: &str) -> bool {
+    is_row(line) && line.contains('-') && run(line, "|-: ") == line.len()
+}
+
+/// Returns the end of the line at a position, or of its whole table.
+pub(crate) fn end_of_block(text: &str, at: usize) -> usize {
+    let rows = lines::from(text, at).take_while(|line| is_row(&text[line.clone()]));
+    rows.last().unwrap_or_else(|| lines::at(text, at)).end
+}
+
+/// Inserts a table below the caret. It brings its own line breaks, so that concurrent insertions stay apart.
+pub(crate) fn insert(edit: &mut Edit) -> Option<()> {
+    Table::at(&edit.text, edit.selection.head).is_none().then_some(())?;
+    let end = end_of_block(&edit.text, edit.selection.head);
+    let at = end + usize::from(edit.text[end..].starts_with("\n\n"));
     let (left, right) = edit.text.split_at(at);
-    let gap = |ends: usize, length: usize| if ends == length { "" } else { &"\n\n"[ends.min(2)..] };
-    let before = gap(left.len() - left.trim_end_matches('\n').len(), left.len());
-    let after = gap(run(right, "\n"), right.len());
+    let before = if left.is_empty() { "" } else { &"\n\n"[usize::from(left.ends_with('\n'))..] };
+    let after = &"\n\n"[usize::from(before == "\n" && right.starts_with('\n'))..];
     edit.insert(at, &format!("{before}{EMPTY_TABLE}{after}"));
     let first = at + before.len() + "| ".len();
     edit.select(first..first);
+    Some(())
 }
 
-/// Selects the next or the previous cell. Behind the last cell, a new row begins.
+/// Selects the next or the previous cell. After the last cell, adds a row.
 pub(crate) fn walk(edit: &mut Edit, forward: bool) -> Option<()> {
-    let Table { rows, row, column, columns } = Table::at_caret(edit)?;
-    let (row, column) = match forward {
-        true if row != 1 && column + 1 < columns => (row, column + 1),
-        true => ((row + 1).max(2), 0),
-        false if row != 1 && (column > 0 || row == 0) => (row, column.saturating_sub(1)),
-        false => (if row <= 2 { 0 } else { row - 1 }, columns - 1),
-    };
-    go_to(edit, rows, (row, column), columns)
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    table.select(edit, table.neighbour(forward).unwrap_or_default())
 }
 
 /// Selects the cell below. An empty last row ends the table.
 pub(crate) fn down(edit: &mut Edit) -> Option<()> {
-    let Table { rows, row, column, columns } = Table::at_caret(edit)?;
-    let line = rows[row].clone();
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let line = table.rows[table.row].clone();
     if edit.selection.head == line.start || edit.selection.head == line.end {
         return None;
     }
-    if row + 1 == rows.len() && run(&edit.text[line.clone()], "| ") == line.len() {
+    if table.row + 1 == table.rows.len() && run(&edit.text[line.clone()], "| ") == line.len() {
         edit.replace(line, "\n");
         return Some(());
     }
-    go_to(edit, rows, ((row + 1).max(2), column), columns)
+    table.select(edit, (table.row.max(DELIMITER) + 1, table.column))
 }
 
-/// The table around the caret.
+pub(crate) fn insert_row(edit: &mut Edit, is_below: bool) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let row = (table.row + usize::from(is_below)).max(DELIMITER + 1);
+    table.add_row(edit, row);
+    select_cell(edit, table.rows[0].start, (row, table.column))
+}
+
+pub(crate) fn insert_column(edit: &mut Edit, is_right: bool) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let column = table.column + usize::from(is_right);
+    for (index, row) in table.rows.iter().enumerate().rev() {
+        let (cells, new) = (table.complete(edit, row.start), if index == DELIMITER { " --- " } else { "  " });
+        match cells.get(column) {
+            Some(next) => edit.insert(next.start, &format!("{new}|")),
+            // New rows are inserted after the last pipe.
+            None => edit.insert(cells.last()?.end, &format!("|{new}")),
+        }
+    }
+    select_cell(edit, table.rows[0].start, (table.row, column))
+}
+
+pub(crate) fn align(edit: &mut Edit, align: Align) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let cell = table.content(&edit.text, (DELIMITER, table.column))?;
+    let (first, last) = edit.text[cell.clone()].find('-').zip(edit.text[cell.clone()].rfind('-'))?;
+    edit.replace(cell.start + last + 1..cell.end, if align == Align::Left { "" } else { ":" });
+    edit.replace(cell.start..cell.start + first, if align == Align::Center { ":" } else { "" });
+    Some(())
+}
+
+/// Handles Backspace, or Delete if `forward`, where it would remove the border of a cell.
+pub(crate) fn guard_border(edit: &mut Edit, forward: bool) -> Option<()> {
+    let at = Some(edit.selection.head).filter(|at| *at == edit.selection.anchor)?;
+    let table = Table::at(&edit.text, at).filter(|table| table.row != DELIMITER)?;
+    let (content, row) = (table.content(&edit.text, (table.row, table.column))?, &table.rows[table.row]);
+    let is_at_border =
+        if forward { at >= content.end && at < row.end } else { at <= content.start || at == row.end };
+    let caret = at.clamp(content.start, content.end);
+    (is_at_border || (forward && at == row.start)).then(|| edit.select(caret..caret))
+}
+
+/// Adapts text that is typed or pasted at `at`, so that it neither breaks out of a grid's cell nor joins the
+/// grid above it. Returns `None` if the text is fine as it is.
+pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
+    let previous = text.get(..at)?.chars().next_back()?;
+    let is_near = |span: &Span| span.range.start < at && at <= span.range.end + 1;
+    let grid = spans(text, at - 1..at, Some([at; 2]))
+        .into_iter()
+        .find(|it| matches!(it.kind, Kind::Grid(_)) && is_near(it))?;
+    if at >= grid.range.end {
+        let gap = if previous == '\n' { "\n" } else { "\n\n" };
+        return (!inserted.starts_with(['|', '\n', ' '])).then(|| format!("{gap}{inserted}"));
+    }
+    cell_around(text, lines::at(text, at), at..at)?;
+    let escaped = inserted.replace('\n', " ").replace("\\|", "|").replace('|', "\\|");
+    let fitted = escaped
+        .strip_prefix('\\')
+        .filter(|_| previous == '\\' && inserted.starts_with('|'))
+        .unwrap_or(&escaped);
+    (fitted != inserted).then(|| fitted.to_owned())
+}
+
+/// Returns the cell of a row that contains `range`, unless it still lacks its closing pipe.
+pub(crate) fn cell_around(text: &str, row: Range<usize>, range: Range<usize>) -> Option<Range<usize>> {
+    let mut closed = cells(text, row.clone()).into_iter().filter(|cell| cell.end < row.end);
+    closed.find(|cell| cell.start <= range.start && range.end <= cell.end)
+}
+
+/// Moves a caret out of a table's hidden markup and into a cell. `to` is its new position, and `from` the old
+/// one if a key moved it. Returns `None` outside tables.
+pub fn caret_in_cell(text: &str, from: Option<usize>, to: usize) -> Option<usize> {
+    let table = Table::at(text, to)?;
+    let (start, end) = (table.rows[0].start, table.rows.last()?.end);
+    let clamp = |cell| table.content(text, cell).map(|content| to.clamp(content.start, content.end));
+    let row = match table.row {
+        DELIMITER if from.is_some_and(|from| from < to) => DELIMITER + 1,
+        DELIMITER => 0,
+        row => row,
+    };
+    let below = (end + 1).min(text.len());
+    // There must be a way to type before and after a table at either end of the document.
+    if to == 0 || to == text.len() {
+        return Some(to);
+    }
+    let old = from.filter(|from| start < *from && *from < end).and_then(|from| Table::at(text, from));
+    let Some((old, from)) = old.zip(from) else { return clamp((row, table.column)) };
+    if old.row != table.row {
+        return clamp((row, old.column)).or_else(|| clamp((row, table.column))).or(Some(below));
+    }
+    let content = old.content(text, (old.row, old.column))?;
+    let next = |forward| old.neighbour(forward).and_then(|cell| old.content(text, cell));
+    if to > from && from >= content.end && (to == from + 1 || to < table.rows[old.row].end) {
+        return Some(next(true).map_or(below, |next| next.start));
+    }
+    if to < from && from <= content.start && (to + 1 == from || to > table.rows[old.row].start) {
+        return Some(next(false).map_or(start.saturating_sub(1), |previous| previous.end));
+    }
+    clamp((row, old.column))
+}
+
+/// A table, and a cell in it.
 struct Table {
-    /// The lines. The second one has the dashes.
     rows: Vec<Range<usize>>,
     row: usize,
     column: usize,
@@ -105,70 +218,55 @@ struct Table {
 }
 
 impl Table {
-    fn at_caret(edit: &Edit) -> Option<Table> {
-        let (text, at) = (&edit.text, edit.selection.head);
-        let rows = rows_at(text, at);
+    fn at(text: &str, at: usize) -> Option<Table> {
+        text.get(at..)?;
+        let rows = lines::block(text, at, is_row);
         let row = rows.iter().position(|row| row.start <= at && at <= row.end)?;
-        text.get(rows.get(1)?.clone())
-            .filter(|line| line.contains('-') && run(line, "|-: ") == line.len())?;
-        let columns = rows.iter().map(|row| cells(text, row.clone()).len()).max()?;
-        let passed = cells(text, rows[row].clone()).iter().filter(|cell| cell.end < at).count();
-        Some(Table { column: passed.min(columns.checked_sub(1)?), rows, row, columns })
+        let delimiter = rows.get(DELIMITER).filter(|line| is_delimiter_row(&text[(*line).clone()]))?;
+        let (columns, own) = (cells(text, delimiter.clone()).len(), cells(text, rows[row].clone()));
+        let last = columns.min(own.len()).saturating_sub(1);
+        Some(Table { column: own.iter().filter(|cell| cell.end < at).count().min(last), rows, row, columns })
+    }
+
+    fn content(&self, text: &str, (row, column): (usize, usize)) -> Option<Range<usize>> {
+        Some(content(text, cells(text, self.rows.get(row)?.clone()).get(column)?))
+    }
+
+    /// Returns the row and column of the next or previous cell. The row may not exist yet.
+    fn neighbour(&self, forward: bool) -> Option<(usize, usize)> {
+        let Table { row, column, columns, .. } = *self;
+        match forward {
+            true if row != DELIMITER && column + 1 < columns => Some((row, column + 1)),
+            true => Some((row.max(DELIMITER) + 1, 0)),
+            false if row != DELIMITER && column > 0 => Some((row, column - 1)),
+            false => Some((if row == DELIMITER + 1 { 0 } else { row.checked_sub(1)? }, columns - 1)),
+        }
+    }
+
+    /// Selects a cell, and creates it if necessary.
+    fn select(&self, edit: &mut Edit, (row, column): (usize, usize)) -> Option<()> {
+        match self.rows.get(row) {
+            Some(line) => drop(self.complete(edit, line.start)),
+            None => self.add_row(edit, row),
+        }
+        select_cell(edit, self.rows[0].start, (row, column))
+    }
+
+    fn add_row(&self, edit: &mut Edit, row: usize) {
+        let indentation = " ".repeat(run(&edit.text[self.rows[0].clone()], " "));
+        edit.insert(self.rows[row - 1].end, &format!("\n{indentation}|{}", EMPTY_CELL.repeat(self.columns)));
+    }
+
+    /// Adds the missing cells to the row at a position, and returns all its cells.
+    fn complete(&self, edit: &mut Edit, at: usize) -> Vec<Range<usize>> {
+        let line = lines::at(&edit.text, at);
+        let closed = cells(&edit.text, line.clone()).iter().filter(|cell| cell.end < line.end).count();
+        edit.insert(line.end, &EMPTY_CELL.repeat(self.columns.saturating_sub(closed)));
+        cells(&edit.text, lines::at(&edit.text, at))
     }
 }
 
-fn rows_at(text: &str, at: usize) -> Vec<Range<usize>> {
-    lines::block(text, at, |line| line.trim_start_matches(' ').starts_with('|'))
-}
-
-/// Gives all rows the same cells and widths, and selects the content of one cell.
-fn go_to(
-    edit: &mut Edit,
-    rows: Vec<Range<usize>>,
-    (row, column): (usize, usize),
-    columns: usize,
-) -> Option<()> {
-    let start = rows.first()?.start;
-    if row == rows.len() {
-        edit.insert(rows.last()?.end, &format!("\n{}|", " ".repeat(run(&edit.text[start..], " "))));
-    }
-    for line in rows_at(&edit.text, start).into_iter().rev() {
-        let cells = cells(&edit.text, line.clone());
-        let is_open = cells.last().is_some_and(|last| last.end == line.end);
-        edit.insert(line.end, &" |".repeat(columns - cells.len() + usize::from(is_open)));
-    }
-    let all = |text: &str| rows_at(text, start).into_iter().map(|row| cells(text, row)).collect::<Vec<_>>();
-    let table = all(&edit.text);
-    let width_of = |text: &str, cell| width(&text[content(text, cell)]);
-    let mut looks: Vec<_> =
-        table.get(1)?.iter().map(|dashes| (Align::of(&edit.text[dashes.clone()]), WIDTH_MIN)).collect();
-    for (_, cells) in table.iter().enumerate().filter(|(index, _)| *index != 1) {
-        for (cell, (_, widest)) in cells.iter().zip(&mut looks) {
-            *widest = width_of(&edit.text, cell).max(*widest);
-        }
-    }
-    for (index, cells) in table.iter().enumerate().rev() {
-        for (cell, (align, widest)) in cells.iter().zip(&looks).rev() {
-            let words = content(&edit.text, cell);
-            if index == 1 {
-                let left = if edit.text[words].starts_with(':') { ':' } else { '-' };
-                let right = if *align == Align::Left { '-' } else { ':' };
-                edit.replace(cell.clone(), &format!(" {left}{}{right} ", "-".repeat(widest - 2)));
-                continue;
-            }
-            let free = widest - width_of(&edit.text, cell);
-            let before = if words.is_empty() { 0 } else { align.room_before(free) };
-            edit.replace(words.end..cell.end, &" ".repeat(free - before + 1));
-            edit.replace(cell.start..words.start, &" ".repeat(before + 1));
-        }
-    }
-    edit.select(content(&edit.text, all(&edit.text).get(row)?.get(column)?));
+fn select_cell(edit: &mut Edit, table_start: usize, cell: (usize, usize)) -> Option<()> {
+    edit.select(Table::at(&edit.text, table_start)?.content(&edit.text, cell)?);
     Some(())
-}
-
-/// The columns that a text takes in a font of fixed width. East Asian letters and emoji take two.
-fn width(text: &str) -> usize {
-    let is_wide =
-        |code| matches!(code, 0x2E80..=0xA4CF | 0xAC00..=0xD7A3 | 0xFF00..=0xFF60 | 0x1F300..=0x1FAFF);
-    text.chars().map(|letter| 1 + usize::from(is_wide(u32::from(letter)))).sum()
 }

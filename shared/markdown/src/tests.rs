@@ -1,28 +1,79 @@
 //! The cases that the page passes too, and what only a parser of parts must show.
 
+use std::io::Write;
+use std::path::Path;
+use std::process::Stdio;
+
 use proptest::prelude::*;
+use serde_json::{Value, json};
 
 use super::*;
 
+mod dialect_test;
+mod intent_test;
 mod specification_test;
 
-const COMMANDS: [(&str, Command); 15] = [
-    ("bold", Command::Bold),
-    ("italic", Command::Italic),
-    ("strike", Command::Strike),
-    ("code", Command::Code),
-    ("link", Command::Link),
-    ("heading", Command::NextHeading),
-    ("heading2", Command::Heading(2)),
-    ("list", Command::List),
-    ("numbers", Command::NumberedList),
-    ("task", Command::TaskList),
-    ("quote", Command::Quote),
-    ("table", Command::Table),
-    ("enter", Command::Enter),
-    ("tab", Command::Tab),
-    ("backtab", Command::BackTab),
-];
+/// Lists the commands with the web app's names for them. It does not compile if one is missing.
+macro_rules! commands {
+    ($($name:literal $variant:ident $(($($argument:tt)*))?,)*) => {
+        const COMMANDS: [(&str, Command); [$($name),*].len()] = [$(($name, Command::$variant $(($($argument)*))?)),*];
+        const _: () = match Command::Bold { $(Command::$variant $(($($argument)*))? |)* Command::Heading(_) => () };
+    };
+}
+
+commands! {
+    "bold" Bold,
+    "italic" Italic,
+    "strike" Strike,
+    "code" Code,
+    "link" Link,
+    "heading" NextHeading,
+    "heading1" Heading(1),
+    "heading2" Heading(2),
+    "heading3" Heading(3),
+    "list" List,
+    "numbers" NumberedList,
+    "task" TaskList,
+    "quote" Quote,
+    "table" Table,
+    "rowAbove" RowAbove,
+    "rowBelow" RowBelow,
+    "columnLeft" ColumnLeft,
+    "columnRight" ColumnRight,
+    "alignLeft" Align(Align::Left),
+    "alignCenter" Align(Align::Center),
+    "alignRight" Align(Align::Right),
+    "backspace" Backspace,
+    "delete" Delete,
+    "enter" Enter,
+    "tab" Tab,
+    "backtab" BackTab,
+}
+
+/// Runs a program in the web app's directory, and returns the JSON that it prints.
+fn run(program: &str, arguments: &[&str], input: &str) -> Value {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../doc-service/web");
+    let mut command = std::process::Command::new(program);
+    let mut child = command
+        .args(arguments)
+        .current_dir(page)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    serde_json::from_slice(&child.wait_with_output().unwrap().stdout).expect("`cargo xtask web` has run")
+}
+
+/// Runs a task of `doc-service/web/test/markdown-peer.ts` on each input.
+fn in_web_app(task: &str, inputs: impl Into<Value>) -> Value {
+    run("npm", &["run", "--silent", "markdown-peer"], &json!([task, inputs.into()]).to_string())
+}
+
+#[test]
+fn both_apps_have_the_same_commands() {
+    assert_eq!(in_web_app("commands", [()])[0], json!(COMMANDS.map(|(name, _)| name).to_vec()));
+}
 
 /// Reads a text with `‸` for a caret, or `«` and `»` for anchor and head.
 fn read(written: &str) -> (String, Selection) {
@@ -33,28 +84,36 @@ fn read(written: &str) -> (String, Selection) {
 
 /// The text as a person sees it, with signs for what is drawn.
 fn seen(text: &str, selection: Selection) -> String {
-    let mut signs: Vec<_> = spans(text, 0..text.len(), Some([selection.anchor, selection.head]))
-        .into_iter()
-        .filter_map(|Span { range, kind }| match kind {
-            Kind::Hidden | Kind::Blank => Some((range, "")),
-            Kind::Bullet => Some((range, "•")),
-            Kind::Task(is_done) => Some((range, if is_done { "☑" } else { "☐" })),
-            Kind::Bar => Some((range, "┃")),
-            Kind::Rule => Some((range, "―")),
-            Kind::Grid(_) => Some((range, "▦")),
-            Kind::Embed(_) => Some((range.end..range.end, "▣")),
-            Kind::Contents => Some((range.end..range.end, "☰")),
-            Kind::Footnote => Some((range.end..range.end, "ⁿ")),
-            Kind::Math => Some((range.end..range.end, "∑")),
-            _ => None,
-        })
-        .collect();
+    let spans = spans(text, 0..text.len(), Some([selection.anchor, selection.head]));
+    let is_in_grid = |span: &Span| {
+        spans
+            .iter()
+            .any(|it| matches!(it.kind, Kind::Grid(_)) && it != span && it.range.contains(&span.range.start))
+    };
+    let mut signs = Vec::new();
+    for Span { range, kind } in spans.iter().filter(|span| !is_in_grid(span)).cloned() {
+        let (range, sign) = match kind {
+            Kind::Hidden | Kind::Blank => (range, ""),
+            Kind::Bullet => (range, "•"),
+            Kind::Number(number) => (range, &*number.to_string()),
+            Kind::Task(is_done) => (range, if is_done { "☑" } else { "☐" }),
+            Kind::Bar => (range, "┃"),
+            Kind::Rule => (range, "―"),
+            Kind::Grid(_) => (range, "▦"),
+            Kind::Embed(_) => (range.end..range.end, "▣"),
+            Kind::Contents => (range.end..range.end, "☰"),
+            Kind::Footnote => (range.end..range.end, "ⁿ"),
+            Kind::Math => (range.end..range.end, "∑"),
+            _ => continue,
+        };
+        signs.push((range, sign.to_owned()));
+    }
     signs.sort_by_key(|(range, _)| std::cmp::Reverse((range.start, range.end)));
     let mut seen = text.to_owned();
     let mut done = text.len();
     for (range, sign) in signs {
         // Hidden parts may overlap.
-        seen.replace_range(range.start..range.end.min(done), sign);
+        seen.replace_range(range.start..range.end.min(done), &sign);
         done = range.start;
     }
     seen.replace('\n', "¶")
@@ -84,6 +143,16 @@ fn the_cases_of_window_and_page_hold() {
             let lines: Vec<_> =
                 outline(&text).iter().map(|it| format!("{} {}", it.level, it.words)).collect();
             assert_eq!(lines.join("¶"), after, "{case}");
+            continue;
+        }
+        if let Some(inserted) = name.strip_prefix("insert ") {
+            let fitted = fit_to_table(&text, selection.head, &inserted.replace('¶', "\n"));
+            assert_eq!(fitted.map_or("no rule".into(), |it| it.replace('\n', "¶")), after, "{case}");
+            continue;
+        }
+        if name == "caret" {
+            let from = Some(selection.anchor).filter(|from| *from != selection.head);
+            assert_eq!(caret_in_cell(&text, from, selection.head), Some(read(after).1.head), "{case}");
             continue;
         }
         if name == "see" {
@@ -120,16 +189,26 @@ fn an_address_without_marks_is_a_link_without_the_signs_behind_it() {
     assert_eq!(links.collect::<Vec<_>>(), ["https://a.org/b_(c)", "f", "http://g.org/h_i_j"]);
 }
 
+#[test]
+fn a_long_loose_list_is_numbered_from_its_first_item() {
+    let text = "1. item\n\n".repeat(2_000);
+    let spans = spans(&text, text.len() - 4..text.len(), Some([0, 0]));
+    assert_eq!(spans.last().unwrap().kind, Kind::Number(2_000));
+}
+
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(256, 20_000)))]
+
     #[test]
     fn any_text_has_spans_at_its_characters_and_splices_that_lead_to_the_new_text(
-        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[){0,24}",
+        text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[|\*\*a?|~~|www\.a){0,24}",
         ends in any::<[prop::sample::Index; 2]>(),
     ) {
         let [anchor, head] = ends.map(|end| text.floor_char_boundary(end.index(text.len() + 1)));
         for span in spans(&text, 0..text.len(), Some([anchor, head])) {
             prop_assert!(text.get(span.range).is_some());
         }
+        prop_assert!(caret_in_cell(&text, Some(anchor), head).is_none_or(|at| text.is_char_boundary(at)));
         for (anchor, (_, command)) in [anchor, head].into_iter().flat_map(|at| COMMANDS.map(|it| (at, it))) {
             let Some(edit) = edit(&text, Selection { anchor, head }, command) else { continue };
             let mut letters: Vec<char> = text.chars().collect();

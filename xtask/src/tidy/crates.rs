@@ -14,7 +14,7 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     (CALC, &["shared", DOCUMENT, SHEET]),
     (FILES, &["shared", DOCUMENT, SHEET, CALC, MARKDOWN]),
     (EDITOR, &["shared", DOCUMENT, SHEET, CALC]),
-    (MARKDOWN, &[]),
+    (MARKDOWN, &[DOCUMENT]),
     ("persistence", &["shared", RUNTIME]),
     (LUA, &["shared"]),
     ("cluster", &["shared", RUNTIME, "persistence", LUA]),

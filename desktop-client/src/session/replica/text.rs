@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::anchor::Side;
-use rustidocs_document::text::{Anchor, TextChange, VisibleText, delta};
+use rustidocs_document::text::{Anchor, Delta, TextChange, VisibleText, delta};
+use rustidocs_markdown::{Cause, Splice, repair};
 use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
@@ -16,7 +17,7 @@ use crate::session::person::Caret;
 #[error("the document cannot go on")]
 pub struct Broken;
 
-/// Result of undo or redo.
+/// Result of undo, redo or a repair.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Undone {
     /// Changes for the view.
@@ -34,6 +35,8 @@ pub struct TextReplica {
     elsewhere: Option<VisibleText>,
     /// Value of `Document::others` at the last check.
     others: usize,
+    /// The latest remote change or undo: the text before it, its steps and its cause.
+    unrepaired: Option<(VisibleText, Vec<Delta>, Cause)>,
 }
 
 impl TextReplica {
@@ -45,7 +48,7 @@ impl TextReplica {
     /// [`Broken`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextReplica, Broken> {
         let document = TextDocument::new(client).map_err(|_| Broken)?;
-        Ok(TextReplica { document, started: Instant::now(), elsewhere: None, others: 0 })
+        Ok(TextReplica { document, started: Instant::now(), elsewhere: None, others: 0, unrepaired: None })
     }
 
     /// The visible text. Cloning is cheap.
@@ -87,6 +90,29 @@ impl TextReplica {
         Ok(update.map(Bytes::from))
     }
 
+    /// Makes the changes of a command in one update.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
+    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, Broken> {
+        let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
+        Ok(self.document.splice_all(splices).map_err(|_| Broken)?.map(Bytes::from))
+    }
+
+    /// Repairs Markdown markup that collided in the latest [`apply`](Self::apply), undo or redo. Call it
+    /// before any other edit.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if the document is broken already, or breaks during this change.
+    pub fn repair(&mut self) -> Result<Undone, Broken> {
+        let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
+            return Ok(Undone::default());
+        };
+        repair(&mut self.document, &before, &steps, cause).map(undone).map_err(|_| Broken)
+    }
+
     /// Applies updates of others in one transaction. Returns the changes for the view.
     ///
     /// # Errors
@@ -105,6 +131,7 @@ impl TextReplica {
     }
 
     fn apply_to_letters(&mut self, updates: &[Bytes]) -> Result<Vec<Change>, Broken> {
+        self.unrepaired = None;
         let mut updates = updates;
         let mut steps = Vec::new();
         if let Some((first, rest)) = updates.split_first()
@@ -123,7 +150,9 @@ impl TextReplica {
             return Ok(steps);
         }
         let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
+        let before = self.document.visible().clone();
         let (walk, outcomes) = self.document.apply(&updates);
+        self.unrepaired = Some((before, walk.clone(), Cause::Remote));
         for error in outcomes.into_iter().filter_map(Result::err) {
             tracing::warn!(%error, "an update was refused");
         }
@@ -152,10 +181,7 @@ impl TextReplica {
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn undo(&mut self) -> Result<Undone, Broken> {
-        if self.is_read_only() {
-            return Ok(Undone::default());
-        }
-        self.document.undo().map(undone).map_err(|_| Broken)
+        self.revert(TextDocument::undo)
     }
 
     /// Redoes the edits that undo took back.
@@ -164,10 +190,22 @@ impl TextReplica {
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn redo(&mut self) -> Result<Undone, Broken> {
+        self.revert(TextDocument::redo)
+    }
+
+    fn revert<E>(
+        &mut self,
+        step: fn(&mut TextDocument) -> Result<Option<TextChange>, E>,
+    ) -> Result<Undone, Broken> {
         if self.is_read_only() {
             return Ok(Undone::default());
         }
-        self.document.redo().map(undone).map_err(|_| Broken)
+        let before = self.document.visible().clone();
+        let change = step(&mut self.document).map_err(|_| Broken)?;
+        self.unrepaired = change.as_ref().map(|change| {
+            (before, change.steps.clone(), Cause::Undo { had_insertions: change.had_insertions })
+        });
+        Ok(undone(change))
     }
 
     /// Returns true if there is something to undo.
@@ -221,7 +259,7 @@ impl TextReplica {
 
 fn undone(change: Option<TextChange>) -> Undone {
     match change {
-        Some(TextChange { update, steps }) => {
+        Some(TextChange { update, steps, .. }) => {
             Undone { changes: Change::of_walk(steps), update: Some(update.into()) }
         }
         None => Undone::default(),

@@ -4,6 +4,7 @@ import { syntaxTree } from '@codemirror/language'
 import type { Command, KeyBinding } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import * as formats from './formats'
+import * as inline from './inline'
 import * as lists from './lists'
 import * as tables from './tables'
 
@@ -16,23 +17,39 @@ const inProse =
     return node === null && view.state.selection.ranges.length === 1 && commands.some(run => run(view))
   }
 
+const enter: Command = view => {
+  const hasMoved = inline.leave(view)
+  if (tables.down(view) || lists.goOn(view)) return true
+  if (hasMoved) lists.change(view, { from: view.state.selection.main.head, insert: '\n' })
+  return hasMoved
+}
+
 /** The commands by their names. */
 export const commands = {
+  bold: inline.toggle('**'),
+  italic: inline.toggle('*'),
+  strike: inline.toggle('~~'),
+  code: formats.code,
+  link: formats.link,
   heading: formats.heading,
   heading1: formats.before('# '),
   heading2: formats.before('## '),
   heading3: formats.before('### '),
-  bold: formats.around('**'),
-  italic: formats.around('*'),
-  strike: formats.around('~~'),
-  code: formats.code,
-  link: formats.link,
   list: formats.before('- '),
   numbers: formats.before(line => `${line + 1}. `),
   task: formats.before('- [ ] '),
   quote: formats.before('> '),
   table: tables.insert,
-  enter: inProse(tables.down, lists.goOn),
+  rowAbove: inProse(tables.insertRow(false)),
+  rowBelow: inProse(tables.insertRow(true)),
+  columnLeft: inProse(tables.insertColumn(false)),
+  columnRight: inProse(tables.insertColumn(true)),
+  alignLeft: inProse(tables.align('left')),
+  alignCenter: inProse(tables.align('center')),
+  alignRight: inProse(tables.align('right')),
+  backspace: inProse(tables.guardBorder(false)),
+  delete: inProse(tables.guardBorder(true)),
+  enter: inProse(enter),
   tab: inProse(tables.walk(true), lists.indent(true)),
   backtab: inProse(tables.walk(false), lists.indent(false)),
 } satisfies Record<string, Command>

@@ -22,10 +22,12 @@ import { messages } from '../messages'
 import { carets } from './carets'
 import { bindings } from './commands'
 import { Figures, figuresOf } from './figures'
+import { gridEditing } from './grid'
 import { inserting } from './inserting'
 import type { Form } from './languages'
 import { live, showsSource } from './live'
 import { markdown } from './markdown'
+import { repairing, sharedText } from './repair'
 import { undoByWords } from './undo'
 
 /** Colours and weights are in `style/text.css`. */
@@ -94,6 +96,7 @@ export class Editor {
           undoByWords(this.undoManager),
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
+          sharedText.of({ text, undoManager: this.undoManager }),
           carets(text, awareness),
           figuresOf.of(this.figures),
           highlightSpecialChars(),
@@ -179,6 +182,8 @@ const look = (name: string): Extension => EditorView.editorAttributes.of({ class
 const prose: Extension = [
   look('prose'),
   live,
+  gridEditing,
+  repairing,
   inserting,
   EditorView.contentAttributes.of({ spellcheck: 'true', autocorrect: 'on', autocapitalize: 'sentences' }),
   markdown,

@@ -2,6 +2,7 @@
 // servers: an author could see who reads the text.
 
 import type { EditorState, TransactionSpec } from '@codemirror/state'
+import { endOfBlock } from './tables'
 
 /** Something of this service that stands in a text. */
 export interface Embed {
@@ -43,7 +44,7 @@ export const markdownOf = (address: string, words: string): string =>
 
 /** Inserts a paragraph below the line of a position. A caret at that position goes behind it. */
 export function insertBlock({ doc, selection }: EditorState, at: number, block: string): TransactionSpec {
-  const from = doc.lineAt(at).to
+  const from = endOfBlock(doc, at)
   const left = doc.sliceString(Math.max(from - 2, 0), from)
   const before = /^\n?$/.test(left) ? '' : '\n\n'.slice(/\n*$/.exec(left)![0].length)
   const after = '\n\n'.slice(/^\n*/.exec(doc.sliceString(from, from + 2))![0].length)

@@ -1,55 +1,9 @@
-// Commands that write Markdown: bold, headings, lists and so on.
+// Commands for headings, lists, quotes, links and code.
 
-import { EditorSelection, type Line, type SelectionRange } from '@codemirror/state'
-import type { Command, EditorView } from '@codemirror/view'
-
-/** Puts marks around each selection, or takes them away. At the end of marked words, the caret steps out of them. */
-export const around =
-  (mark: string): Command =>
-  view => {
-    const { state } = view
-    const { length } = mark
-    view.dispatch(
-      state.changeByRange(range => {
-        // Markdown has no space between a mark and its words.
-        const selected = state.sliceDoc(range.from, range.to)
-        const from = range.to - selected.trimStart().length
-        const to = from + selected.trim().length
-        const [left, right] = [state.sliceDoc(state.doc.lineAt(from).from, from), state.sliceDoc(to, state.doc.lineAt(to).to)]
-        const [opens, closes] = [hasMark([...left].reverse(), mark), hasMark([...right], mark)]
-        const moved = (by: number): SelectionRange =>
-          range.anchor <= range.head ? EditorSelection.range(from + by, to + by) : EditorSelection.range(to + by, from + by)
-        if (opens && closes)
-          return {
-            changes: [
-              { from: from - length, to: from },
-              { from: to, to: to + length },
-            ],
-            range: moved(-length),
-          }
-        if (from === to && closes && /\S$/.test(left)) return { range: moved(length) }
-        return {
-          changes: [
-            { from, insert: mark },
-            { from: to, insert: mark },
-          ],
-          range: moved(length),
-        }
-      }),
-      { userEvent: 'input', scrollIntoView: true },
-    )
-    view.focus()
-    return true
-  }
-
-/** True if letters begin with a mark. Two stars are bold and not italic, and three are both. */
-function hasMark(letters: string[], mark: string): boolean {
-  const count = [...letters, ''].findIndex(letter => letter !== mark[0])
-  return mark.length === 1 ? count % 2 === 1 : count >= mark.length
-}
-
-/** The indentation of a line, and one of the marks that exclude each other. */
-const LINE_START = /^(\s*)(#{1,6} |(?:[-*+]|\d{1,9}[.)]) (?:\[[ xX]\] )?|> )?/
+import type { Command } from '@codemirror/view'
+import { toggle } from './inline'
+import { markerAt, selectedLines } from './lists'
+import { isRow } from './tables'
 
 /** Returns what marks have in common that mean the same, such as `1. ` and `7) `. */
 const kindOf = (mark: string): string =>
@@ -63,13 +17,16 @@ export const before =
   (mark: string | ((line: number) => string)): Command =>
   view => {
     const markOf = (index: number): string => (typeof mark === 'string' ? mark : mark(index))
-    const marks = selectedLines(view).map(line => {
-      const [, indentation = '', old = ''] = LINE_START.exec(line.text) ?? []
-      return { from: line.from + indentation.length, old }
+    const lines = selectedLines(view.state.doc, view.state.selection.main).filter(line => !isRow(line.text))
+    const marks = lines.map(({ from, text }) => {
+      const indentation = text.search(/[^ \t]|$/)
+      return { from: from + indentation, old: markerAt(text, indentation) }
     })
     const hasAll = marks.every(({ old }) => kindOf(old) === kindOf(markOf(0)))
     const changes = view.state.changes(
-      marks.map(({ from, old }, index) => ({ from, to: from + old.length, insert: hasAll ? '' : markOf(index) })),
+      marks
+        .map(({ from, old }, index) => ({ from, to: from + old.length, insert: hasAll ? '' : markOf(index) }))
+        .filter(({ insert }, index) => insert !== marks[index]!.old),
     )
     const behind = (at: number): number => {
       const inside = marks.find(({ from, old }) => at >= from && at < from + old.length)
@@ -99,7 +56,10 @@ export const link: Command = view => {
   const words = view.state.sliceDoc(from, to)
   const start = from + words.length + 3
   view.dispatch({
-    changes: { from, to, insert: `[${words}](https://)` },
+    changes: [
+      { from, insert: '[' },
+      { from: to, insert: '](https://)' },
+    ],
     selection: words === '' ? { anchor: from + 1 } : { anchor: start, head: start + 'https://'.length },
     userEvent: 'input',
     scrollIntoView: true,
@@ -111,8 +71,8 @@ export const link: Command = view => {
 /** Marks the selection as code: a word inside a line, or a block of lines. */
 export const code: Command = view => {
   const { anchor, head } = view.state.selection.main
-  const lines = selectedLines(view)
-  if (lines.length === 1) return around('`')(view)
+  const lines = selectedLines(view.state.doc, view.state.selection.main)
+  if (lines.length === 1) return toggle('`')(view)
   const [from, to, opening] = [lines[0]!.from, lines.at(-1)!.to, '```\n']
   const inside = (at: number): number => Math.min(at, to) + opening.length
   view.dispatch({
@@ -125,11 +85,4 @@ export const code: Command = view => {
   })
   view.focus()
   return true
-}
-
-/** A line at whose very beginning the selection ends is not among them. */
-function selectedLines({ state }: EditorView): Line[] {
-  const { from, to } = state.selection.main
-  const [first, last] = [state.doc.lineAt(from).number, state.doc.lineAt(Math.max(from, to - 1)).number]
-  return Array.from({ length: last - first + 1 }, (_, index) => state.doc.line(first + index))
 }

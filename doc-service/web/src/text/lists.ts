@@ -1,6 +1,6 @@
 // Enter and Tab in lists and quotes, as in `shared/markdown/src/lists.rs`.
 
-import type { ChangeSpec, Line, Text } from '@codemirror/state'
+import type { ChangeSpec, Line, SelectionRange, Text } from '@codemirror/state'
 import type { Command, EditorView } from '@codemirror/view'
 
 /** The start of a line, such as `>   1. [x] `, in its parts. `lead` is the indentation with the marks of quotes. */
@@ -10,6 +10,16 @@ export type Prefix = Record<'lead' | 'marker' | 'digits' | 'task', string> & { l
 export function prefixOf(line: string): Prefix {
   const [all, lead = '', marker = '', digits = '', task = ''] = /^([ \t>]*)(?:([-*+] |(\d{1,9})[.)] )(\[[ xX]\] )?)?/.exec(line)!
   return { lead, marker, digits, task, length: all.length }
+}
+
+/** Returns the heading, list or quote marker at an offset in a line, or an empty string. These exclude each other. */
+export const markerAt = (line: string, at: number): string =>
+  /^(?:#{1,6} |(?:[-*+]|\d{1,9}[.)]) (?:\[[ xX]\] )?|> )?/.exec(line.slice(at))![0]
+
+/** Returns the selected lines, except one at whose very start the selection ends. */
+export function selectedLines(doc: Text, { from, to }: SelectionRange): Line[] {
+  const [first, last] = [doc.lineAt(from).number, doc.lineAt(Math.max(from, to - 1)).number]
+  return Array.from({ length: last - first + 1 }, (_, index) => doc.line(first + index))
 }
 
 /** Returns the neighbouring lines around a position that all pass a test. */
@@ -38,7 +48,7 @@ export const goOn: Command = view => {
   if (!empty || from < line.from + length || (marker === '' && !lead.includes('>'))) return false
   if (line.text.slice(length).trim() !== '') {
     change(view, { from, insert: `\n${lead}${marker}${task === '' ? '' : '[ ] '}` })
-    renumber(view)
+    renumber(view, 1)
   } else if (marker !== '' && itemAbove(doc, line, lead.length) !== undefined) {
     indent(false)(view)
   } else {
@@ -77,7 +87,7 @@ export const indent =
       if (own >= depth) changes.push({ from: from + Math.min(depth, wanted), to: from + depth, insert })
     }
     change(view, changes)
-    renumber(view)
+    renumber(view, changes.length)
     return true
   }
 
@@ -92,8 +102,9 @@ function itemAbove(doc: Text, line: Line, depth: number): Prefix | undefined {
   return undefined
 }
 
-/** Counts the items around the caret anew. The outermost list keeps its first number. */
-function renumber(view: EditorView): void {
+/** Numbers `count` lines from the start of the selection. The other items are numbered when they are rendered. */
+function renumber(view: EditorView, count: number): void {
+  const first = view.state.doc.lineAt(view.state.selection.main.from).number
   let open: Array<{ depth: number; last: number | undefined }> = []
   const changes: ChangeSpec[] = []
   for (const line of blockAt(view.state.doc, view.state.selection.main.head, text => text.trim() !== '')) {
@@ -103,8 +114,11 @@ function renumber(view: EditorView): void {
     if (marker === '') continue
     const number = digits === '' ? undefined : last !== undefined ? last + 1 : open.length === 0 ? Number(digits) : 1
     open.push({ depth: lead.length, last: number })
-    const [from, insert] = [line.from + lead.length, String(number ?? '')]
-    if (insert !== digits) changes.push({ from, to: from + digits.length, insert })
+    // The following item may have become the first of a nested list, which must start at 1.
+    const isOwn = line.number >= first && line.number < first + count + (last === undefined ? 1 : 0)
+    // Unlike two numbers, two whole markers can be told apart if they collide.
+    const [from, insert] = [line.from + lead.length, (number ?? '') + marker.slice(digits.length)]
+    if (isOwn && insert !== marker) changes.push({ from, to: from + marker.length, insert })
   }
   change(view, changes)
 }

@@ -6,7 +6,8 @@ import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
 import { gridRow, type Span, spansOf } from './marks'
-import { ContentsWidget, EmbedWidget, MathWidget } from './widgets'
+import { autolinkTarget } from './syntax'
+import { ContentsWidget, EmbedWidget, MathWidget, NumberWidget } from './widgets'
 
 /** True in the source view, which shows all marks. */
 export const showsSource = Facet.define<boolean, boolean>({ combine: values => values.includes(true) })
@@ -100,6 +101,7 @@ class LivePreview {
     for (const span of spans) {
       const { from, to, kind } = span
       if (kind === 'hidden') hide(from, to)
+      else if (kind === 'number') all.push(Decoration.replace({ widget: new NumberWidget(span.number!) }).range(from, to))
       else if (kind === 'prefix') prefixes.set(from, Math.max(to, prefixes.get(from) ?? to))
       else if (kind === 'task' || kind === 'done') {
         const widget = new TaskBox(kind === 'done', doc.sliceString(to, doc.lineAt(to).to).trim() || '…')
@@ -121,7 +123,7 @@ class LivePreview {
         const dashes = doc.line(doc.lineAt(from).number + 1)
         for (const line of linesOf(span)) {
           style(line, line.from === from ? 'md-row md-head' : line.from === dashes.from ? 'md-row md-dashes' : 'md-row')
-          for (const cell of gridRow(line, dashes.text)) {
+          for (const cell of gridRow(line, dashes.text, carets ?? [])) {
             cells.push(Decoration.mark({ class: `md-cell md-${cell.align}` }).range(cell.from, cell.to))
             all.push(Decoration.mark({ class: 'md-pipe' }).range(cell.from, cell.content[0]))
             if (cell.content[1] < cell.to) all.push(Decoration.mark({ class: 'md-pipe' }).range(cell.content[1], cell.to))
@@ -145,9 +147,10 @@ class LivePreview {
 function follow(event: MouseEvent, view: EditorView): boolean {
   const at = view.posAtCoords(event)
   let node: SyntaxNode | null = at === null ? null : syntaxTree(view.state).resolveInner(at)
-  while (node !== null && node.name !== 'URL')
+  while (node !== null && node.name !== 'URL' && (node.name !== 'BareLink' || node.parent?.getChild('URL')))
     node = node.getChild('URL') !== null && node.name === 'Link' ? node.getChild('URL') : node.parent
-  const address = node === null ? '' : view.state.sliceDoc(node.from, node.to)
+  const written = node === null ? '' : view.state.sliceDoc(node.from, node.to)
+  const address = node?.name === 'BareLink' ? autolinkTarget(written) : written
   if (!/^(https?:\/\/|mailto:)/.test(address)) return false
   open(address, '_blank', 'noopener,noreferrer')
   return true

@@ -1,7 +1,7 @@
 // Markdown in the editor, with colours in blocks of code. `markdown()` of CodeMirror would load the parsers of
 // HTML, CSS and JavaScript for every text.
 
-import { deleteMarkupBackward, markdownLanguage, pasteURLAsLink } from '@codemirror/lang-markdown'
+import { commonmarkLanguage, deleteMarkupBackward, pasteURLAsLink } from '@codemirror/lang-markdown'
 import { Language, LanguageDescription, LanguageSupport, ParseContext } from '@codemirror/language'
 import { Prec } from '@codemirror/state'
 import { keymap } from '@codemirror/view'
@@ -17,12 +17,12 @@ function codeParser(info: string): Parser | null {
 }
 
 /** The parser without those of code. */
-export const proseParser = (markdownLanguage.parser as MarkdownParser).configure(syntax)
+export const proseParser = (commonmarkLanguage.parser as MarkdownParser).configure(syntax)
 
 const parser = proseParser.configure(parseCode({ codeParser }))
 
 /** Everything that a Markdown text needs. */
-export const markdown = new LanguageSupport(new Language(markdownLanguage.data, parser, [], 'markdown'), [
+export const markdown = new LanguageSupport(new Language(commonmarkLanguage.data, parser, [], 'markdown'), [
   pasteURLAsLink,
   Prec.high(keymap.of([{ key: 'Backspace', run: deleteMarkupBackward }])),
 ])

@@ -6,12 +6,12 @@ import type { EditorState, Line } from '@codemirror/state'
 import type { SyntaxNode } from '@lezer/common'
 import { embedOf } from './embeds'
 import { prefixOf } from './lists'
-import { type Align, alignOf, cellsOf, contentOf } from './tables'
+import { type Align, alignOf, cellsOf, contentOf, isInOneCell } from './tables'
 
 /** Longest table that is drawn. All its rows are read after each key. */
 const GRID_CHARS_MAX = 32_000
 
-type Mark = 'hidden' | 'blank' | 'bullet' | 'task' | 'done' | 'bar' | 'rule'
+type Mark = 'hidden' | 'blank' | 'bullet' | 'number' | 'task' | 'done' | 'bar' | 'rule'
 type Block = 'codeBlock' | 'table' | 'grid'
 /** `math` is drawn in the place of its source, and the others behind theirs. */
 type Drawn = 'embed' | 'contents' | 'math' | 'mathSource'
@@ -23,6 +23,8 @@ export interface Span {
   kind: Mark | Block | Drawn | 'prefix' | 'code' | 'footnote'
   /** The address and the words of an embed. */
   embed?: [string, string]
+  /** The number that is drawn instead of an item's digits. */
+  number?: number
 }
 
 /** Returns the spans in a part of a text. `carets` are the ends of the selections, or `null` for the source view. */
@@ -33,6 +35,17 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
     carets === null || carets.some(at => owner.from <= at && at <= owner.to)
   const mark = (kind: Span['kind'], from: number, to: number, owner = { from, to }): void => {
     if (from < to && !isShown(owner) && to <= doc.lineAt(from).to) spans.push({ from, to, kind })
+  }
+  // The number of the latest item, by the start of its list.
+  const numbers = new Map<number, number>()
+  const numberOf = (item: SyntaxNode, list: SyntaxNode): number => {
+    const previous = (): number => {
+      const items = list.getChildren('ListItem')
+      const first = items[0]!.getChild('ListMark')!
+      return parseInt(doc.sliceString(first.from, first.to), 10) + items.findIndex(({ from }) => from === item.from) - 1
+    }
+    numbers.set(list.from, (numbers.get(list.from) ?? previous()) + 1)
+    return numbers.get(list.from)!
   }
   const enter = (node: SyntaxNode): unknown => {
     const { from, to, name } = node
@@ -96,7 +109,9 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
       case 'ListMark': {
         const line = doc.lineAt(from)
         const { marker, digits, task, length } = prefixOf(doc.sliceString(from, line.to))
+        const number = owner.parent?.name === 'OrderedList' ? numberOf(owner, owner.parent) : 0
         if (marker === '') return
+        if (number !== Number(digits) && !isShown(node)) spans.push({ from, to: to - 1, kind: 'number', number })
         spans.push({ from: line.from, to: from + length, kind: 'prefix' })
         if (task === '') return digits === '' ? mark('bullet', from, to) : undefined
         const both = { from, to: from + length - 1 }
@@ -109,7 +124,7 @@ export function spansOf(state: EditorState, from: number, to: number, carets: nu
       case 'CodeBlock':
         return spans.push({ from, to, kind: 'codeBlock' })
       case 'Table': {
-        const isGrid = !isShown(node) && to - from <= GRID_CHARS_MAX && isPlain(state, node)
+        const isGrid = to - from <= GRID_CHARS_MAX && isPlain(state, node) && (!isShown(node) || isInCell(state, node, carets))
         spans.push({ from, to, kind: isGrid ? 'grid' : 'table' })
         // In the source of a table, hidden marks would move the pipes.
         return isGrid
@@ -133,11 +148,22 @@ export function imageOf(image: SyntaxNode, slice: (from: number, to: number) => 
   return [url ? slice(url.from, url.to).replace(/^<|>$/g, '') : '', open && close ? slice(open.to, close.from) : '']
 }
 
-/** True if each row begins with a pipe and has as many cells as the head. */
+/** True if each row begins with a pipe and has no content beyond the header's columns. */
 function isPlain({ doc }: EditorState, table: SyntaxNode): boolean {
   const rows = doc.sliceString(doc.lineAt(table.from).from, table.to).split('\n')
   const columns = cellsOf(rows[0]!).length
-  return rows.every(row => row.startsWith('|') && cellsOf(row).length === columns)
+  return rows.every(
+    row => row.startsWith('|') && cellsOf(row).every((cell, at) => at < columns || row.slice(...cell).trim() === ''),
+  )
+}
+
+/** True if the selection stays within one cell. The pipes show while they are being typed or selected. */
+function isInCell({ doc }: EditorState, table: SyntaxNode, carets: number[] | null): boolean {
+  if (carets === null) return false
+  const [header, row] = [doc.lineAt(table.from), doc.lineAt(carets[0]!)]
+  const isComplete = cellsOf(row.text).length >= cellsOf(header.text).length && row.text.endsWith('|')
+  const isBeside = isComplete && [row.from, row.to].some(end => carets.every(at => at === end))
+  return row.number !== header.number + 1 && (isBeside || isInOneCell(row, carets))
 }
 
 /** A cell of a table that is drawn. It begins with its pipe, and the last one reaches to the end of the line. */
@@ -149,11 +175,14 @@ export interface Cell {
 }
 
 /** Returns the cells of a row. `dashes` is the second line of its table. */
-export function gridRow(row: Line, dashes: string): Cell[] {
+export function gridRow(row: Line, dashes: string, carets: number[]): Cell[] {
   const aligns = cellsOf(dashes).map(cell => alignOf(dashes.slice(...cell)))
-  return cellsOf(row.text).map((cell, column) => {
+  const cells = cellsOf(row.text).slice(0, aligns.length)
+  return cells.map((cell, column) => {
     const [start, end] = contentOf(row.text, cell)
-    const to = column === aligns.length - 1 ? row.to : row.from + cell[1]
-    return { from: row.from + cell[0] - 1, to, content: [row.from + start, row.from + end], align: aligns[column]! }
+    // A space that was just typed must move the caret.
+    const visibleEnd = Math.max(row.from + end, ...carets.filter(at => at <= row.from + cell[1]))
+    const to = column === cells.length - 1 ? row.to : row.from + cell[1]
+    return { from: row.from + cell[0] - 1, to, content: [row.from + start, visibleEnd], align: aligns[column]! }
   })
 }

@@ -6,7 +6,7 @@ import { messages } from '../messages'
 import { keep, recall } from '../storage'
 import { h, isMac, setAttribute } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { type MenuItem, menuButton } from '../ui/menu'
+import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { commands, KEYS } from './commands'
 import type { Editor } from './editor'
 import { chooseFromSheet, choosePictures } from './inserting'
@@ -36,8 +36,14 @@ const FORMATS: Array<[IconName & keyof typeof commands, string]> = [
   ['numbers', messages.numberedList],
   ['task', messages.taskList],
   ['quote', messages.quote],
-  ['table', messages.table],
 ]
+
+/** The menu of the Table button while the caret is in a table. */
+const TABLE_MENU = [
+  ['rowAbove', 'rowBelow'],
+  ['columnLeft', 'columnRight'],
+  ['alignLeft', 'alignCenter', 'alignRight'],
+] as const
 
 /** Longest heading in the outline: the menu must fit on a phone. */
 const HEADING_CHARS_MAX = 32
@@ -91,10 +97,19 @@ export class Panes {
         },
         icon(name),
       )
+    const table = tool('table', messages.table, () => {
+      if (commands.table(view)) return true
+      const items = TABLE_MENU.map(names =>
+        names.map(name => ({ label: messages.tableMenu[name], run: () => commands[name](view) })),
+      )
+      openMenu(messages.table, grouped(...items), table.getBoundingClientRect(), { focus: () => view.focus() })
+      return true
+    })
     this.formatTools = h(
       'div',
       { class: 'tools formats', role: 'group', 'aria-label': messages.formats },
       ...FORMATS.map(([name, label]) => tool(name, label, commands[name], keyOf(KEYS[name]))),
+      table,
       tool('picture', messages.picture, choosePictures),
       tool('fromSheet', messages.figures.fromSheet, chooseFromSheet),
     )

@@ -13,9 +13,14 @@ import { LANGUAGES } from './languages'
 import { proseParser } from './markdown'
 import { imageOf, isContents } from './marks'
 import { contentsElement, mathElement } from './parts'
+import { autolinkTarget } from './syntax'
+import { alignOf } from './tables'
 
 /** Addresses that a link may have. */
 const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
+
+/** Most empty cells that are added to a short table row. */
+const FILLED_CELLS_MAX = 16
 
 /** Simple elements and their tags. */
 const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
@@ -34,8 +39,6 @@ const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
   Emphasis: 'em',
   StrongEmphasis: 'strong',
   Strikethrough: 'del',
-  Subscript: 'sub',
-  Superscript: 'sup',
   HorizontalRule: 'hr',
   HardBreak: 'br',
 }
@@ -47,13 +50,9 @@ const HIDDEN = new Set([
   'ListMark',
   'EmphasisMark',
   'StrikethroughMark',
-  'SubscriptMark',
-  'SuperscriptMark',
   'CodeMark',
-  'LinkMark',
   'LinkReference',
   'FootnoteLabel',
-  'TableDelimiter',
   'CodeInfo',
 ])
 
@@ -146,6 +145,7 @@ export class Preview {
 class Renderer {
   /** The places of tables of contents. They are filled when all headings are known. */
   readonly contents: HTMLElement[] = []
+  private isInLink = false
 
   constructor(
     private readonly source: string,
@@ -170,31 +170,28 @@ class Renderer {
     }
     const tag = TAGS[name]
     if (tag === 'hr' || tag === 'br') return h(tag)
+    if (name.startsWith('Setext')) return this.inside(h(tag!), node, node.from, this.source.lastIndexOf('\n', node.to - 1))
     if (tag !== undefined) return this.inside(h(tag), node)
     switch (name) {
       case 'OrderedList':
-        return this.inside(h('ol', { start: parseInt(this.text(node), 10) || 1 }), node)
+        return this.inside(h('ol', { start: parseInt(this.text(node), 10) }), node)
       case 'Task':
         return this.task(node)
       case 'Table':
         return this.table(node)
-      case 'TableCell':
-        return this.inside(h(node.parent?.name === 'TableHeader' ? 'th' : 'td'), node)
       case 'FencedCode':
       case 'CodeBlock':
         return this.code(node)
-      case 'InlineCode':
-        return h(
-          'code',
-          {},
-          this.text(node)
-            .replace(/^`+|`+$/g, '')
-            .trim(),
-        )
+      case 'InlineCode': {
+        const code = this.source.slice(node.firstChild!.to, node.lastChild!.from).trim()
+        return h('code', {}, node.parent?.name === 'TableCell' ? code.replaceAll('\\|', '|') : code)
+      }
       case 'Link':
       case 'Autolink':
-      case 'URL':
+      case 'BareLink':
         return this.link(node)
+      case 'HTMLTag':
+        return /^<br( ?\/)?>$/.test(this.text(node)) ? h('br') : document.createTextNode(this.text(node))
       case 'Image':
         return this.image(node)
       case 'Math':
@@ -221,15 +218,19 @@ class Renderer {
 
   /** Fills an element with the children of a node and the text between them. */
   private inside<E extends HTMLElement>(element: E, node: SyntaxNode, from = node.from, to = node.to): E {
+    const holdsBlocks = /List|Blockquote|Footnote/.test(node.name)
+    const append = (text: string): void => {
+      for (const part of holdsBlocks ? [] : text.split(/(\n)/)) element.append(part === '\n' ? h('br') : part)
+    }
     let at = from
     for (let child = node.firstChild; child !== null; child = child.nextSibling) {
       if (child.to <= from || child.from >= to) continue
-      element.append(this.source.slice(at, child.from))
+      append(this.source.slice(at, child.from))
       const made = this.node(child)
       if (made !== null) element.append(made)
       at = child.to
     }
-    element.append(this.source.slice(at, to))
+    append(this.source.slice(at, to))
     element.normalize()
     return element
   }
@@ -247,10 +248,14 @@ class Renderer {
   }
 
   private table(node: SyntaxNode): HTMLElement {
-    const rows = [...node.getChildren('TableHeader'), ...node.getChildren('TableRow')].map(row => {
-      const line = h('tr')
-      for (const cell of row.getChildren('TableCell')) line.append(this.node(cell)!)
-      return line
+    const aligns = this.text(node.getChild('TableDelimiter')!).match(/[-:]+/g)!.map(alignOf)
+    const rows = [...node.getChildren('TableHeader'), ...node.getChildren('TableRow')].map((row, index) => {
+      const written = row.getChildren('TableCell')
+      const cells = aligns.slice(0, written.length + FILLED_CELLS_MAX).map((align, column) => {
+        const element = h(index === 0 ? 'th' : 'td', { class: `md-${align}` })
+        return written[column] === undefined ? element : this.inside(element, written[column])
+      })
+      return h('tr', {}, ...cells)
     })
     return h('div', { class: 'table' }, h('table', {}, h('thead', {}, rows[0]), h('tbody', {}, ...rows.slice(1))))
   }
@@ -278,25 +283,22 @@ class Renderer {
   }
 
   private link(node: SyntaxNode): Node {
-    const url = node.name === 'URL' ? node : node.getChild('URL')
+    const url = node.name === 'BareLink' ? node : node.getChild('URL')
     const marks = node.getChildren('LinkMark')
     const label = node.getChild('LinkLabel')
     const [open, close] = marks
     const isLabelled = node.name === 'Link' && open !== undefined && close !== undefined
-    const name = label === null ? (isLabelled ? this.source.slice(open.to, close.from) : '') : this.text(label).slice(1, -1)
+    const name = (label && this.text(label).slice(1, -1)) || (isLabelled ? this.source.slice(open.to, close.from) : '')
     const address = url === null ? this.links.get(name.toLowerCase()) : this.text(url).replace(/^<|>$/g, '')
     const shown = isLabelled ? ([open.to, close.from] as const) : ([url?.from ?? node.from, url?.to ?? node.to] as const)
-    if (address === undefined) return document.createTextNode(this.text(node))
-    const target = /^[^\s@:/]+@[^\s@/]+$/.test(address)
-      ? `mailto:${address}`
-      : address.startsWith('www.')
-        ? `https://${address}`
-        : address
+    if (address === undefined || this.isInLink) return this.inside(h('span'), node)
+    const target = isLabelled ? address : autolinkTarget(address)
     const tab = target.startsWith('#') ? {} : { target: '_blank', rel: 'noopener noreferrer' }
-    // A link inside a link is text.
     const element = LINKS.test(target) ? h('a', { href: target, ...tab }) : h('span')
-    if (isLabelled) return this.inside(element, node, ...shown)
-    element.append(this.source.slice(...shown))
+    this.isInLink = true
+    if (isLabelled) this.inside(element, node, ...shown)
+    else element.append(this.source.slice(...shown))
+    this.isInLink = false
     return element
   }
 

@@ -1,7 +1,8 @@
-// Footnotes and mathematics for the parser of Markdown. `shared/markdown/cases.tsv` holds them to the window's parser.
+// Our Markdown dialect as extensions of CodeMirror's CommonMark parser (docs/decisions/markdown-dialect.md).
 
 import { tags } from '@lezer/highlight'
-import type { MarkdownConfig } from '@lezer/markdown'
+import { type MarkdownConfig, Strikethrough, TaskList } from '@lezer/markdown'
+import { isLazy, tableSyntax } from './table-syntax'
 
 const LABEL = /^\[\^([^\s[\]\\]{1,100})\]/
 const LABEL_CHARS_MAX = 103
@@ -21,8 +22,34 @@ const definitionAt = (text: string): number => {
   return text[label] === ':' && label > 0 ? label + 1 : 0
 }
 
-/** The nodes `Footnote`, which begins with a `FootnoteLabel`, `FootnoteReference` and `Math`. */
-export const syntax: MarkdownConfig = {
+/** Longest bare URL that becomes a link. */
+const URL_CHARS_MAX = 2_048
+
+/** After this, a link would be the tail of a longer address. East Asian scripts put no space before a URL. */
+const INSIDE_WORD = /(?![\u2e80-\u{10ffff}])[\p{L}\p{N}\\][._+'-]?$/u
+const BARE_URL = /^(?:https?:\/\/|www\.)[\p{L}\p{N}][^\s<>|`[\]"\\]*/u
+const EMAIL = /^[\w.+-]{1,64}@[a-z\d-]*\.[a-z\d.-]*[a-z\d]/i
+
+/** Returns the length of the URL or email address at the start of `text`, as in `shared/markdown/src/dialect.rs`. */
+function bareLinkLength(text: string): number {
+  const url = BARE_URL.exec(text)?.[0]
+  if (url === undefined) return EMAIL.exec(text)?.[0].length ?? 0
+  // Part of a URL would lead to the wrong page.
+  if (url.length > URL_CHARS_MAX || /^\\[!-/:-@[-`{-~]/.test(text.slice(url.length))) return 0
+  let { length } = url
+  let unmatched = url.split(')').length - url.split('(').length
+  while ("?!.,:;'*_~".includes(url[length - 1]!) || (url[length - 1] === ')' && unmatched-- > 0)) length--
+  return length
+}
+
+/** Returns the target of an autolink, which may be written without a scheme. */
+export const autolinkTarget = (text: string): string =>
+  text.startsWith('www.') ? `https://${text}` : text.includes(':') ? text : `mailto:${text}`
+
+const isAlphanumeric = (code: number): boolean => (code >= 48 && code <= 57) || ((code | 32) >= 97 && (code | 32) <= 122)
+
+/** The nodes `Footnote`, which begins with a `FootnoteLabel`, `FootnoteReference`, `Math` and `BareLink`. */
+const extras: MarkdownConfig = {
   defineNodes: [
     {
       name: 'Footnote',
@@ -35,9 +62,15 @@ export const syntax: MarkdownConfig = {
     },
     'FootnoteLabel',
     'FootnoteReference',
+    { name: 'BareLink', style: tags.url },
     { name: 'Math', style: tags.monospace },
   ],
   parseBlock: [
+    {
+      // Only a paragraph in the same container requires a list to start at 1 (CommonMark, "List items").
+      name: 'ListAfterContainer',
+      endLeaf: (context, line) => isLazy(context, line) && /^\d{1,9}[.)](\s|$)/.test(line.text.slice(line.pos)),
+    },
     {
       name: 'Footnote',
       before: 'LinkReference',
@@ -54,6 +87,15 @@ export const syntax: MarkdownConfig = {
     },
   ],
   parseInline: [
+    {
+      name: 'BareLink',
+      parse(context, next, at) {
+        if (!isAlphanumeric(next) || isAlphanumeric(context.char(at - 1))) return -1
+        if (INSIDE_WORD.test(context.slice(Math.max(at - 2, context.offset), at))) return -1
+        const length = bareLinkLength(context.slice(at, at + URL_CHARS_MAX + 2))
+        return length > 0 ? context.addElement(context.elt('BareLink', at, at + length)) : -1
+      },
+    },
     {
       name: 'FootnoteReference',
       before: 'Link',
@@ -82,3 +124,6 @@ export const syntax: MarkdownConfig = {
     },
   ],
 }
+
+/** Everything that the dialect adds to CommonMark. */
+export const syntax = [tableSyntax, TaskList, Strikethrough, extras]

@@ -1,13 +1,16 @@
-// Tables: a new one, and the walk from cell to cell, as in `shared/markdown/src/tables.rs`.
+// Table commands, as in `shared/markdown/src/tables.rs`.
 
-import type { ChangeSpec, EditorState, Line } from '@codemirror/state'
+import type { ChangeSpec, Line, Text } from '@codemirror/state'
 import type { Command, EditorView } from '@codemirror/view'
 import { blockAt, change } from './lists'
 
-const EMPTY_TABLE = '|     |     |     |\n| --- | --- | --- |\n|     |     |     |'
+const EMPTY_TABLE = '|  |  |  |\n| --- | --- | --- |\n|  |  |  |'
 
-/** Narrowest column: the room for `:-:`. */
-const WIDTH_MIN = 3
+/** An empty cell with its closing pipe. */
+export const EMPTY_CELL = '  |'
+
+/** The index of the delimiter row, which is never shown. */
+const DELIMITER = 1
 
 /** The alignment of a column. */
 export type Align = 'left' | 'center' | 'right'
@@ -34,43 +37,128 @@ export function contentOf(row: string, [from, to]: Part): Part {
   return [start, start + words.length]
 }
 
-/** Inserts a table below the line of the caret, with empty lines around it. */
+export const isRow = (line: string): boolean => /^ *\|/.test(line)
+
+export const isDelimiterRow = (line: string): boolean => /^ *\|[|: ]*-[-|: ]*$/.test(line)
+
+/** Returns the end of the line at a position, or of its whole table. */
+export const endOfBlock = (doc: Text, at: number): number => Math.max(blockAt(doc, at, isRow).at(-1)?.to ?? 0, doc.lineAt(at).to)
+
+/** Inserts a table below the caret. It brings its own line breaks, so that concurrent insertions stay apart. */
 export const insert: Command = view => {
   const { doc, selection } = view.state
-  const from = doc.lineAt(selection.main.head).to
-  const gap = (near: string, ends: RegExp): string => (/^\n?$/.test(near) ? '' : '\n\n'.slice(ends.exec(near)![0].length))
-  const before = gap(doc.sliceString(Math.max(from - 2, 0), from), /\n*$/)
-  const changes = { from, insert: before + EMPTY_TABLE + gap(doc.sliceString(from, from + 2), /^\n*/) }
+  if (tableAt(doc, selection.main.head) !== undefined) return false
+  const end = endOfBlock(doc, selection.main.head)
+  const from = doc.sliceString(end, end + 2) === '\n\n' ? end + 1 : end
+  const before = from === 0 ? '' : doc.lineAt(from).length === 0 ? '\n' : '\n\n'
+  const changes = { from, insert: before + EMPTY_TABLE + (before === '\n' && from < doc.length ? '\n' : '\n\n') }
   view.dispatch({ changes, selection: { anchor: from + before.length + 2 }, userEvent: 'input', scrollIntoView: true })
   view.focus()
   return true
 }
 
-/** Selects the next or the previous cell. Behind the last cell, a new row begins. */
-export const walk =
-  (forward: boolean): Command =>
+/** Creates a command that applies only inside a table. */
+const inTable =
+  (run: (view: EditorView, table: Table) => boolean): Command =>
   view => {
-    const table = tableAt(view.state)
-    if (table === null) return false
-    const { row, column, columns } = table
-    if (forward && row !== 1 && column + 1 < columns) return goTo(view, table, row, column + 1)
-    if (forward) return goTo(view, table, Math.max(row + 1, 2), 0)
-    if (row !== 1 && (column > 0 || row === 0)) return goTo(view, table, row, Math.max(column - 1, 0))
-    return goTo(view, table, row <= 2 ? 0 : row - 1, columns - 1)
+    const table = tableAt(view.state.doc, view.state.selection.main.head)
+    return table !== undefined && run(view, table)
   }
 
+/** Selects the next or the previous cell. After the last cell, adds a row. */
+export const walk = (forward: boolean): Command =>
+  inTable((view, table) => goTo(view, table, ...(neighbour(table, forward) ?? [0, 0])))
+
 /** Selects the cell below. An empty last row ends the table. */
-export const down: Command = view => {
-  const table = tableAt(view.state)
-  if (table === null) return false
+export const down = inTable((view, table) => {
   const { from, to, text } = table.rows[table.row]!
   if ([from, to].includes(view.state.selection.main.head)) return false
-  if (table.row + 1 < table.rows.length || /[^| ]/.test(text)) return goTo(view, table, Math.max(table.row + 1, 2), table.column)
+  if (table.row + 1 < table.rows.length || /[^| ]/.test(text))
+    return goTo(view, table, Math.max(table.row, DELIMITER) + 1, table.column)
   view.dispatch({ changes: { from, to, insert: '\n' }, selection: { anchor: from + 1 }, userEvent: 'input' })
   return true
+})
+
+export const insertRow = (isBelow: boolean): Command =>
+  inTable((view, table) => {
+    const row = Math.max(table.row + Number(isBelow), DELIMITER + 1)
+    change(view, newRow(table, row))
+    return select(view, table, row, table.column)
+  })
+
+export const insertColumn = (isRight: boolean): Command =>
+  inTable((view, table) => {
+    const column = table.column + Number(isRight)
+    change(
+      view,
+      table.rows.map(row => missingCells(table, row)),
+    )
+    const changes = blockAt(view.state.doc, table.rows[0]!.from, isRow).map(({ from, text }, index) => {
+      const [cells, cell] = [cellsOf(text), index === DELIMITER ? ' --- ' : '  ']
+      // New rows are inserted after the last pipe.
+      if (column >= cells.length) return { from: from + cells.at(-1)![1], insert: `|${cell}` }
+      return { from: from + cells[column]![0], insert: `${cell}|` }
+    })
+    change(view, changes)
+    return select(view, table, table.row, column)
+  })
+
+export const align = (wanted: Align): Command =>
+  inTable((view, table) => {
+    const [from, to] = contentAt(table, DELIMITER, table.column)!
+    const dashes = view.state.sliceDoc(from, to)
+    if (!dashes.includes('-')) return false
+    const colons = [
+      { from, to: from + dashes.indexOf('-'), insert: wanted === 'center' ? ':' : '' },
+      { from: from + dashes.lastIndexOf('-') + 1, to, insert: wanted === 'left' ? '' : ':' },
+    ]
+    change(
+      view,
+      colons.filter(({ from, to, insert }) => view.state.sliceDoc(from, to) !== insert),
+    )
+    return true
+  })
+
+/** Stops Backspace, or Delete if `forward`, at the border of a cell. */
+export const guardBorder = (forward: boolean): Command =>
+  inTable((view, table) => {
+    const { head, empty } = view.state.selection.main
+    const [content, row] = [contentAt(table, table.row, table.column), table.rows[table.row]!]
+    if (!empty || table.row === DELIMITER || content === undefined) return false
+    const [from, to] = content
+    const isAtBorder = forward ? (head >= to && head < row.to) || head === row.from : head <= from || head === row.to
+    if (isAtBorder) view.dispatch({ selection: { anchor: Math.max(from, Math.min(head, to)) } })
+    return isAtBorder
+  })
+
+/** True if all positions are in the same cell, and it has its closing pipe. */
+export const isInOneCell = ({ from, text }: Line, positions: number[]): boolean =>
+  cellsOf(text).some(([start, end]) => end < text.length && positions.every(at => from + start <= at && at <= from + end))
+
+/** Moves a caret out of a table's hidden markup. `to` is its new position, and `from` the old one if a key moved it. */
+export function caretInCell(doc: Text, from: number | undefined, to: number): number | undefined {
+  const table = tableAt(doc, to)
+  if (table === undefined) return undefined
+  // There must be a way to type before and after a table at either end of the document.
+  if (to === 0 || to === doc.length) return to
+  const [start, end] = [table.rows[0]!.from, table.rows.at(-1)!.to]
+  const row = table.row !== DELIMITER ? table.row : from !== undefined && from < to ? DELIMITER + 1 : 0
+  const clamp = (column: number): number | undefined => {
+    const content = contentAt(table, row, column)
+    return content && Math.max(content[0], Math.min(to, content[1]))
+  }
+  if (from === undefined || from <= start || from >= end) return clamp(table.column)
+  const [old, below, line] = [tableAt(doc, from)!, Math.min(end + 1, doc.length), table.rows[table.row]!]
+  if (old.row !== table.row) return clamp(old.column) ?? clamp(table.column) ?? below
+  const content = contentAt(old, old.row, old.column)
+  if (content === undefined) return undefined
+  const next = (forward: boolean): Part | undefined => contentAt(old, ...(neighbour(old, forward) ?? [-1, 0]))
+  if (to > from && from >= content[1] && (to === from + 1 || to < line.to)) return next(true)?.[0] ?? below
+  if (to < from && from <= content[0] && (to === from - 1 || to > line.from)) return next(false)?.[1] ?? Math.max(start - 1, 0)
+  return clamp(old.column)
 }
 
-/** The table around the caret. Its second row has the dashes. */
+/** A table, and a cell in it. */
 interface Table {
   rows: Line[]
   row: number
@@ -78,56 +166,48 @@ interface Table {
   columns: number
 }
 
-const rowsAt = ({ doc }: EditorState, at: number): Line[] => blockAt(doc, at, line => /^ *\|/.test(line))
-
-function tableAt(state: EditorState): Table | null {
-  const at = state.selection.main.head
-  const rows = rowsAt(state, at)
+/** Returns the table and the cell at a position. */
+function tableAt(doc: Text, at: number): Table | undefined {
+  const rows = blockAt(doc, at, isRow)
   const row = rows.findIndex(({ from, to }) => from <= at && at <= to)
-  const columns = rows.reduce((most, { text }) => Math.max(most, cellsOf(text).length), 0)
-  if (row < 0 || !/^[|: ]*-[-|: ]*$/.test(rows[1]?.text ?? '')) return null
-  const passed = cellsOf(rows[row]!.text).filter(([, end]) => rows[row]!.from + end < at).length
-  return { rows, row, columns, column: Math.min(passed, columns - 1) }
+  const delimiter = rows[DELIMITER]?.text ?? ''
+  if (row < 0 || !isDelimiterRow(delimiter)) return undefined
+  const [columns, own] = [cellsOf(delimiter).length, cellsOf(rows[row]!.text)]
+  const passed = own.filter(([, end]) => rows[row]!.from + end < at).length
+  return { rows, row, columns, column: Math.max(Math.min(passed, columns - 1, own.length - 1), 0) }
 }
 
-/** Gives all rows the same cells and widths, and selects the content of one cell. */
-function goTo(view: EditorView, { rows, columns }: Table, row: number, column: number): boolean {
-  const current = (): Line[] => rowsAt(view.state, rows[0]!.from)
-  if (row === rows.length) change(view, { from: rows.at(-1)!.to, insert: `\n${/^ *\|/.exec(rows[0]!.text)![0]}` })
-  const missing = (text: string): number => columns - cellsOf(text).filter(([, end]) => end < text.length).length
-  change(
-    view,
-    current().map(({ to, text }) => ({ from: to, insert: ' |'.repeat(missing(text)) })),
-  )
-  const table = current().map(({ from, text }) =>
-    cellsOf(text).map(cell => {
-      const [start, end] = contentOf(text, cell)
-      return { from: from + cell[0], start: from + start, end: from + end, to: from + cell[1], words: text.slice(start, end) }
-    }),
-  )
-  const changes: ChangeSpec[] = []
-  const put = (from: number, to: number, insert: string): unknown =>
-    view.state.sliceDoc(from, to) !== insert && changes.push({ from, to, insert })
-  table[1]!.forEach((dashes, index) => {
-    const align = alignOf(dashes.words)
-    const cells = table.flatMap((cells, row) => (row === 1 ? [] : (cells[index] ?? [])))
-    const widest = cells.reduce((most, { words }) => Math.max(most, width(words)), WIDTH_MIN)
-    const [left, right] = [dashes.words.startsWith(':') ? ':' : '-', align === 'left' ? '-' : ':']
-    put(dashes.from, dashes.to, ` ${left}${'-'.repeat(widest - 2)}${right} `)
-    for (const { from, start, end, to, words } of cells) {
-      const free = widest - width(words)
-      const before = words === '' || align === 'left' ? 0 : align === 'right' ? free : Math.floor(free / 2)
-      put(from, start, ' '.repeat(before + 1))
-      put(end, to, ' '.repeat(free - before + 1))
-    }
-  })
-  change(view, changes)
-  const { from, text } = current()[row]!
-  const [start, end] = contentOf(text, cellsOf(text)[column]!)
-  view.dispatch({ selection: { anchor: from + start, head: from + end }, scrollIntoView: true })
+function contentAt({ rows }: Table, row: number, column: number): Part | undefined {
+  const { from = 0, text = '' } = rows[row] ?? {}
+  const cell = cellsOf(text)[column]
+  return cell && (contentOf(text, cell).map(at => from + at) as Part)
+}
+
+/** Returns the row and column of the next or previous cell. The row may not exist yet. */
+function neighbour({ row, column, columns }: Table, forward: boolean): [number, number] | undefined {
+  if (forward) return row !== DELIMITER && column + 1 < columns ? [row, column + 1] : [Math.max(row, DELIMITER) + 1, 0]
+  if (row !== DELIMITER && column > 0) return [row, column - 1]
+  return row === 0 ? undefined : [row === DELIMITER + 1 ? 0 : row - 1, columns - 1]
+}
+
+const newRow = ({ rows, columns }: Table, row: number): ChangeSpec => ({
+  from: rows[row - 1]!.to,
+  insert: `\n${/^ *\|/.exec(rows[0]!.text)![0]}${EMPTY_CELL.repeat(columns)}`,
+})
+
+const missingCells = ({ columns }: Table, { to, text }: Line): ChangeSpec => ({
+  from: to,
+  insert: EMPTY_CELL.repeat(Math.max(columns - cellsOf(text).filter(([, end]) => end < text.length).length, 0)),
+})
+
+/** Selects a cell, and creates it if necessary. */
+function goTo(view: EditorView, table: Table, row: number, column: number): boolean {
+  change(view, row < table.rows.length ? missingCells(table, table.rows[row]!) : newRow(table, row))
+  return select(view, table, row, column)
+}
+
+function select(view: EditorView, { rows }: Table, row: number, column: number): boolean {
+  const [anchor, head] = contentAt(tableAt(view.state.doc, rows[0]!.from)!, row, column)!
+  view.dispatch({ selection: { anchor, head }, scrollIntoView: true })
   return true
 }
-
-/** Returns the columns that a text takes in a font of fixed width. East Asian letters and emoji take two. */
-const width = (text: string): number =>
-  [...text.replace(/[\u2e80-\ua4cf\uac00-\ud7a3\uff00-\uff60\u{1f300}-\u{1faff}]/gu, '  ')].length

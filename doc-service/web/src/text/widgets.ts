@@ -37,6 +37,25 @@ export class EmbedWidget extends WidgetType {
   }
 }
 
+/** The number of a list item, where the source has another one. */
+export class NumberWidget extends WidgetType {
+  constructor(private readonly number: number) {
+    super()
+  }
+
+  override eq(other: NumberWidget): boolean {
+    return this.number === other.number
+  }
+
+  toDOM(): HTMLElement {
+    return h('span', { class: 'md-prefix tok-mark' }, String(this.number))
+  }
+
+  override ignoreEvent(): boolean {
+    return false
+  }
+}
+
 /** A formula. */
 export class MathWidget extends WidgetType {
   constructor(private readonly source: string) {

@@ -188,7 +188,6 @@ impl Builder {
             }
             Piece::Event(Event::Text(text)) => self.run(Inline::Text(text.replace('\n', " ")), false),
             Piece::Event(Event::Code(code)) => self.run(Inline::Text(code.to_string()), true),
-            Piece::Event(Event::SoftBreak) => self.run(Inline::Text(" ".to_owned()), false),
             Piece::Event(Event::HardBreak) => self.run(Inline::Break, false),
             Piece::Event(Event::TaskListMarker(is_done)) => self.marker = Some(Marker::Task(*is_done)),
             Piece::Event(Event::Rule) => {

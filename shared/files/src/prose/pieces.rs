@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Parser, Tag, TagEnd};
-use rustidocs_markdown::{Embed, OPTIONS};
+use rustidocs_markdown::{Embed, OPTIONS, parse};
 
 use super::is_safe;
 use super::text::Text;
@@ -52,7 +52,7 @@ impl<'a> Pieces<'a> {
     pub(super) fn of(source: &'a str, text: &Text, losses: &mut Losses) -> Pieces<'a> {
         let numbers = used_notes(source);
         let mut pieces = Pieces { notes: vec![Vec::new(); numbers.len()], ..Pieces::default() };
-        let mut events = Parser::new_ext(source, OPTIONS).into_offset_iter();
+        let mut events = parse(source).into_iter();
         let (mut note, mut is_in_link, mut is_link_kept, mut has_contents) = (None, false, false, false);
         let (mut defined, mut label, mut cell_end) = (BTreeSet::new(), None, 0);
         while let Some((event, range)) = events.next() {
@@ -78,10 +78,6 @@ impl<'a> Pieces<'a> {
                     let number = numbers.get(&name.to_lowercase());
                     out.push(number.map_or(Piece::Event(Event::Text(written.into())), |at| Piece::Note(*at)));
                     continue;
-                }
-                // In `$5-$6` there are prices.
-                Event::InlineMath(_) if source[range.end..].starts_with(|it: char| it.is_ascii_digit()) => {
-                    Event::Text(written.into())
                 }
                 Event::InlineMath(_) | Event::DisplayMath(_) => {
                     out.push(Piece::Math(written));
@@ -119,7 +115,6 @@ impl<'a> Pieces<'a> {
                 }
                 Event::Start(Tag::HtmlBlock) => Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)),
                 Event::End(TagEnd::HtmlBlock) => Event::End(TagEnd::CodeBlock),
-                Event::InlineHtml(tag) if matches!(&*tag, "<br>" | "<br/>" | "<br />") => Event::HardBreak,
                 Event::Html(html) | Event::InlineHtml(html) => Event::Text(html),
                 event => event,
             };
@@ -137,7 +132,7 @@ impl<'a> Pieces<'a> {
             match &self.body[at] {
                 Piece::Event(Event::Start(Tag::Heading { .. })) => (start, words) = (at, String::new()),
                 Piece::Event(Event::Text(text) | Event::Code(text)) => words.push_str(text),
-                Piece::Event(Event::SoftBreak | Event::HardBreak) => words.push(' '),
+                Piece::Event(Event::HardBreak) => words.push(' '),
                 Piece::Math(math) => words.push_str(math),
                 Piece::Event(Event::End(TagEnd::Heading(level))) => {
                     let name = words.trim().to_lowercase().replace(char::is_whitespace, "-");

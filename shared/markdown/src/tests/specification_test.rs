@@ -1,13 +1,9 @@
 //! The examples of the CommonMark and GFM specifications, in the window's rules and in those of the page. The
 //! package of the parser has them as its own tests.
 
-use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
-use serde_json::Value;
-
-use super::seen;
+use super::{in_web_app, run, seen};
 use crate::{Kind, Selection, spans};
 
 /// The files with the examples, and the number of them.
@@ -16,21 +12,6 @@ const SUITES: [(&str, usize); 4] =
 
 /// The examples in which the parser of the page is wrong. It takes all words in brackets for a link.
 const DIFFERENT: &[&str] = &["spec 512", "spec 523", "spec 528"];
-
-/// Runs a program in the folder of the page, and returns the JSON that it prints.
-fn run(program: &str, arguments: &[&str], input: &str) -> Value {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../doc-service/web");
-    let mut command = Command::new(program);
-    let mut child = command
-        .args(arguments)
-        .current_dir(page)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-    serde_json::from_slice(&child.wait_with_output().unwrap().stdout).expect("`cargo xtask web` has run")
-}
 
 /// Returns the name and the source of each example.
 fn examples() -> Vec<(String, String)> {
@@ -80,7 +61,7 @@ fn structure(text: &str) -> String {
 fn the_examples_of_the_specifications_have_the_same_structure_in_window_and_page() {
     let (names, sources): (Vec<_>, Vec<_>) =
         examples().into_iter().map(|(name, source)| (name, source + "\n\n.")).unzip();
-    let in_page = run("npm", &["run", "--silent", "structures"], &serde_json::to_string(&sources).unwrap());
+    let in_page = in_web_app("structure", sources.clone());
     let mut different = Vec::new();
     for (at, (name, source)) in names.iter().zip(&sources).enumerate() {
         let (window, page) = (structure(source), in_page[at].as_str().unwrap());

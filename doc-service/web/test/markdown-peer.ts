@@ -1,7 +1,12 @@
-// Reads a list of texts as JSON, and prints their structures for `shared/markdown/src/tests/specification_test.rs`.
+// Runs the web app's Markdown code for the tests in `shared/markdown/src/tests`. Reads `[task, inputs]` as JSON, and
+// prints one result for each input.
 
+import './globals'
 import { json } from 'node:stream/consumers'
 import { syntaxTree } from '@codemirror/language'
+import { commands } from '../src/text/commands'
+import { play } from './concurrent'
+import { rendered } from './rendered'
 import { parsed, seen } from './seen'
 
 const NAMES: Record<string, string> = {
@@ -27,4 +32,6 @@ function structure(text: string): string {
   return names + seen(state).split('▦')[0]!.replace(/[ \t]/g, '')
 }
 
-console.log(JSON.stringify(((await json(process.stdin)) as string[]).map(structure)))
+const tasks = { structure, rendered, play, commands: () => Object.keys(commands) }
+const [task, inputs] = (await json(process.stdin)) as [keyof typeof tasks, never[]]
+console.log(JSON.stringify(inputs.map(input => tasks[task](input))))

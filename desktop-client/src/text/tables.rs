@@ -1,0 +1,119 @@
+//! The table menu, and the caret in a table whose pipes are hidden.
+
+use std::cell::Cell;
+use std::rc::Rc;
+
+use gtk::prelude::*;
+use gtk::{gio, glib};
+use relm4::gtk;
+use rustidocs_markdown::{Align, Command, caret_in_cell, edit};
+
+use super::editing::Editing;
+use super::input::Input;
+use super::ornaments::Ornament;
+use super::view::DocumentView;
+use crate::i18n::tr;
+
+/// Makes a button insert a table, or open the table menu if the caret is in one.
+pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
+    let sections = [
+        vec![
+            ("rowAbove", tr("Insert row above"), Command::RowAbove),
+            ("rowBelow", tr("Insert row below"), Command::RowBelow),
+        ],
+        vec![
+            ("columnLeft", tr("Insert column left"), Command::ColumnLeft),
+            ("columnRight", tr("Insert column right"), Command::ColumnRight),
+        ],
+        vec![
+            ("alignLeft", tr("Align column left"), Command::Align(Align::Left)),
+            ("alignCenter", tr("Centre column"), Command::Align(Align::Center)),
+            ("alignRight", tr("Align column right"), Command::Align(Align::Right)),
+        ],
+    ];
+    let (menu, actions) = (gio::Menu::new(), gio::SimpleActionGroup::new());
+    for items in sections {
+        let section = gio::Menu::new();
+        for (name, label, command) in items {
+            let (action, editing) = (gio::SimpleAction::new(name, None), editing.clone());
+            action.connect_activate(move |_, _| _ = run(&editing, command));
+            actions.add_action(&action);
+            section.append(Some(label), Some(&format!("table.{name}")));
+        }
+        menu.append_section(None, &section);
+    }
+    button.insert_action_group("table", Some(&actions));
+    let editing = editing.clone();
+    button.connect_clicked(move |button| {
+        if run(&editing, Command::Table) {
+            return focus(&editing);
+        }
+        let (popover, editing) = (gtk::PopoverMenu::from_model(Some(&menu)), editing.clone());
+        popover.set_parent(button);
+        popover.connect_closed(move |popover| {
+            // The chosen action runs after this signal, and is found through the parent.
+            let (popover, editing) = (popover.clone(), editing.clone());
+            glib::idle_add_local_once(move || {
+                popover.unparent();
+                focus(&editing);
+            });
+        });
+        popover.popup();
+    });
+}
+
+fn run(editing: &Editing, command: Command) -> bool {
+    editing.apply(|text, selection| edit(text, selection, command))
+}
+
+fn focus(editing: &Editing) {
+    if let Some(view) = editing.view.upgrade() {
+        view.grab_focus();
+    }
+}
+
+/// Returns true if the caret is in a table that is drawn as a grid.
+pub(super) fn is_in_grid(view: &DocumentView) -> bool {
+    let line = line_start(&view.buffer());
+    view.ornaments().borrow().iter().any(|ornament| {
+        matches!(ornament, Ornament::Grid { rows, .. } if (rows.first()..=rows.last()).contains(&Some(&line)))
+    })
+}
+
+/// Moves the caret into a cell whenever a key or a click leaves it in hidden markup.
+pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<Input>) {
+    let from = Rc::new(Cell::new(0));
+    let previous = Rc::clone(&from);
+    view.connect_move_cursor(move |view, _, _, _| previous.set(view.buffer().cursor_position()));
+    let (weak, input) = (view.downgrade(), Rc::downgrade(input));
+    view.connect_local("move-cursor", true, move |_| {
+        let view = weak.upgrade().filter(|view| is_in_grid(view) && !view.buffer().has_selection())?;
+        let (buffer, text) = (view.buffer(), input.upgrade()?.text());
+        let [from, to] = [from.get(), buffer.cursor_position()].map(|at| text.byte_of(at as usize));
+        let at = caret_in_cell(&text.to_string(), Some(from), to).filter(|at| *at != to)?;
+        buffer.place_cursor(&buffer.iter_at_offset(text.scalar_of_byte(at) as i32));
+        None
+    });
+}
+
+/// Returns the position that a click at a point of the buffer means, if it hit a cell but missed its text.
+pub(super) fn beside_text(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
+    let line = view.line_at_y(y).0;
+    let (top, height) = view.line_yrange(&line);
+    let content = view.ornaments().borrow().iter().find_map(|ornament| {
+        let Ornament::Grid { rows, edges, cells } = ornament else { return None };
+        let row = rows.iter().rposition(|start| *start <= line.offset())?;
+        let (row, is_inside) = (cells.get(row)?, line.offset() <= *rows.last()? && y <= top + height);
+        let column = edges.iter().skip(1).filter(|edge| view.left_margin() + **edge <= x).count();
+        row.get(column).or(row.last()).filter(|_| is_inside).cloned()
+    })?;
+    let [start, end] =
+        [content.start, content.end].map(|at| view.iter_location(&view.buffer().iter_at_offset(at)).x());
+    let is_on_text = start < x && x < end && line.offset() < content.start;
+    (!is_on_text).then_some(if x <= start { content.start } else { content.end })
+}
+
+fn line_start(buffer: &gtk::TextBuffer) -> i32 {
+    let caret = buffer.iter_at_mark(&buffer.get_insert());
+    caret.offset() - caret.line_offset()
+}

@@ -1,0 +1,316 @@
+// Cleans up markup that several users inserted at the same place, as in `shared/markdown/src/repair.rs`.
+
+import { type ChangeDesc, type Extension, Facet, type Line, type Text } from '@codemirror/state'
+import { ViewPlugin, type ViewUpdate } from '@codemirror/view'
+import * as Y from 'yjs'
+import { Authorship } from './authorship'
+import { blockAt, markerAt, prefixOf } from './lists'
+import { cellsOf, EMPTY_CELL, isDelimiterRow, isRow } from './tables'
+
+/** Most changes that are examined in one update, and most delimiters on one line. */
+const CHANGES_MAX = 500
+const DELIMITERS_MAX = 64
+
+/** Longest line that is examined. */
+const LINE_CHARS_MAX = 16_000
+
+const FENCE = '```\n'
+const LINK = '['
+const NEW_LINK_END = '](https://)'
+
+/** The opening and closing delimiters that commands insert, in that order and with nothing in between. */
+const PAIRS = Object.entries({ [FENCE]: '\n```', '**': '**', '~~': '~~', '*': '*', '`': '`', [LINK]: '](' })
+
+/** Origin of a repair that inserts. It corrects the user's latest edit, and is undone with it. Undo ignores the others. */
+const AMENDMENT = 'amendment'
+
+/** A shared text with this user's undo history. */
+export interface SharedText {
+  text: Y.Text
+  undoManager: Y.UndoManager
+}
+
+/** The step that was just undone or redone, or `null` for a remote change. */
+type UndoStep = Y.UndoManager['currStackItem']
+
+export const sharedText = Facet.define<SharedText>()
+
+/** Repairs the text after each remote change and each undo. */
+export const repairing: Extension = ViewPlugin.define(view => {
+  const shared = view.state.facet(sharedText)[0]!
+  const { text } = shared
+  let shown: ViewUpdate | undefined
+  // Observers have run by now, so the editor shows the transaction.
+  const finished = ({ local, origin }: Y.Transaction): void => {
+    const [update, undone] = [shown, origin === shared.undoManager ? shared.undoManager.currStackItem : null]
+    shown = undefined
+    if (update === undefined || view.state.readOnly || (local && undone === null) || text.length !== update.state.doc.length)
+      return
+    repair(shared, update.startState.doc, update.state.doc, update.changes, undone)
+  }
+  text.doc!.on('afterTransaction', finished)
+  return {
+    update: update => {
+      if (update.docChanged) shown = update
+    },
+    destroy: () => text.doc!.off('afterTransaction', finished),
+  }
+})
+
+/** Repairs a shared text that has just changed from `before` to `doc`. */
+export function repair({ text, undoManager }: SharedText, before: Text, doc: Text, changed: ChangeDesc, undone: UndoStep): void {
+  const changes: Change[] = []
+  changed.iterChangedRanges((start, end, from, to) => {
+    if (changes.length < CHANGES_MAX) changes.push({ from, to, deleted: before.sliceString(start, end) })
+  })
+  const splices = new Repair(doc, new Authorship(text), changes, undone).plan()
+  if (splices.length === 0) return
+  const amends = splices.some(({ insert }) => insert)
+  if (amends) {
+    undoManager.addTrackedOrigin(AMENDMENT)
+    undoManager.lastChange = Date.now()
+  }
+  text.doc!.transact(
+    () => {
+      let [done, shift] = [0, 0]
+      for (const { from, to, insert = '' } of splices.sort((one, other) => one.from - other.from || one.to - other.to)) {
+        if (from < done) continue
+        text.delete(from + shift, to - from)
+        text.insert(from + shift, insert)
+        shift += insert.length - (to - from)
+        done = to
+      }
+    },
+    amends ? AMENDMENT : 'repair',
+  )
+}
+
+interface Part {
+  from: number
+  to: number
+}
+
+/** New characters, and the text that they replace. */
+type Change = Part & { deleted: string }
+
+type Splice = Part & { insert?: string }
+
+/** The two delimiters of one formatting command. */
+interface Pair {
+  mark: string
+  opener: Part
+  closer: Part
+}
+
+/** True if a step had inserted something, even if others have deleted that since. */
+const hadInsertions = (step: UndoStep): boolean =>
+  [...(step?.insertions.clients ?? [])].some(([client, ranges]) =>
+    ranges.some(({ clock, len }) => !Y.isDeleted(step!.deletions, Y.createID(client, clock + len - 1))),
+  )
+
+const pipesIn = (text: string): number => text.split('|').length - 1
+
+class Repair {
+  private readonly splices: Splice[] = []
+  private readonly edges: number[]
+
+  constructor(
+    private readonly doc: Text,
+    private readonly history: Authorship,
+    private readonly changes: Change[],
+    private readonly undone: UndoStep,
+  ) {
+    this.edges = changes.flatMap(({ from, to }) => [from, to])
+  }
+
+  plan(): Splice[] {
+    const lines = [...new Set(this.edges.map(at => this.doc.lineAt(at).number))]
+      .map(number => this.doc.line(number))
+      .filter(line => line.length < LINE_CHARS_MAX)
+    for (const line of lines) {
+      this.blockMarkers(line)
+      this.checkbox(line)
+      if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.table(line)
+    }
+    this.formats(lines.flatMap(line => this.pairs(line)))
+    this.strandedTicks()
+    return this.splices
+  }
+
+  /** Repairs `## ## Title`, doubled indentation, and a marker that concurrent text pushed into the line. */
+  private blockMarkers({ from, to, text }: Line): void {
+    const { lead, marker: bullet } = prefixOf(text)
+    for (let at = from + lead.trimEnd().length + 1; bullet !== '' && at < from + Math.min(lead.length, DELIMITERS_MAX); at++)
+      if (this.collides(at, false)) this.delete(at, from + lead.length)
+    const markerOf = (at: number): string => markerAt(text, at - from)
+    const first = from + text.search(/[^ \t]|$/)
+    let at = first + markerOf(first).length
+    // Undoing a marker or tick that a colleague has replaced since must not bring back the older one.
+    const isSuperseded = hadInsertions(this.undone) && this.changes.every(({ deleted }) => deleted === '')
+    const restored = isSuperseded ? this.changes.find(change => change.from === first)?.to : undefined
+    if ((restored === at && markerOf(at) !== '') || (restored === first + 1 && this.has(first, 'x'))) {
+      this.delete(first, restored)
+      return
+    }
+    if (at > first && this.has(at, FENCE) && this.collides(at, false)) this.delete(first, at)
+    for (let previous = first; at < first + DELIMITERS_MAX && markerOf(at) !== ''; previous = at, at += markerOf(at).length) {
+      // `> - item` and `## 1. Title` are ordinary Markdown.
+      const isMeaningless = /^(#+ \D|[^#>]\S* [^#>])/.test(markerOf(previous) + markerOf(at))
+      if (this.collides(at, isMeaningless)) this.delete(at, at + markerOf(at).length)
+    }
+    // The other user may also have indented their marker.
+    const indented = at + text.slice(at - from).search(/[^ \t]|$/)
+    if (markerOf(indented) !== '' && this.collides(at, false)) this.delete(at, indented + markerOf(indented).length)
+    for (const { to: end } of this.changes.filter(change => at < change.to && change.to < to)) {
+      const insert = markerOf(end)
+      if (insert === '' || !this.history.isOwn(end) || (this.history.collision(end) ?? end) > at) continue
+      this.delete(end, end + insert.length)
+      if (at === first) this.splices.push({ from: at, to: at, insert })
+    }
+  }
+
+  /** Repairs `- [xx]`. */
+  private checkbox({ from, text }: Line): void {
+    const { marker, length } = prefixOf(text)
+    const [start, count] = [from + length + 1, /^\[([ xX]+)\] /.exec(text.slice(length))?.[1]?.length ?? 0]
+    for (let at = start + 1; marker !== '' && count <= DELIMITERS_MAX && at < start + count; at++)
+      if (this.collides(at, true)) this.delete(start + 1, start + count)
+  }
+
+  /** Removes a tick whose checkbox was deleted around it. */
+  private strandedTicks(): void {
+    this.changes.forEach(({ to, deleted }, index) => {
+      const [right, line] = [this.changes[index + 1], deleted.slice(deleted.lastIndexOf('\n') + 1)]
+      const { marker, length } = prefixOf(line)
+      if (
+        marker !== '' &&
+        line.slice(length) === '[' &&
+        right?.from === to + 1 &&
+        (this.has(to, 'x') || this.has(to, ' ')) &&
+        right.deleted.startsWith('] ')
+      )
+        this.delete(to, to + 1)
+    })
+  }
+
+  /** Repairs doubled colons in a delimiter row, and the rows that missed a column's insertion or its undo. */
+  private table(delimiter: Line): void {
+    const doubled = [...delimiter.text.matchAll(/(?<=:):/g)].slice(0, DELIMITERS_MAX).map(({ index }) => delimiter.from + index)
+    for (const at of doubled) if (this.collides(at, true)) this.delete(at, at + 1)
+    const [added, removed]: [number[], number[]] = [[], []]
+    for (const { from, to, deleted } of this.changes.filter(({ from, to }) => delimiter.from < from && to < delimiter.to)) {
+      const [column, inserted] = [pipesIn(this.doc.sliceString(delimiter.from, from)) - 1, this.doc.sliceString(from, to)]
+      added.push(...Array(pipesIn(inserted)).fill(column + Number(inserted[0] === '|') - added.length))
+      if (pipesIn(deleted) === 1) removed.push(column + Number(deleted[0] === '|'))
+    }
+    // A command changes the header in the same update. A user who edits the source does not.
+    const isInHeader = ({ from, to, deleted }: Change): boolean =>
+      this.doc.lineAt(from).number === delimiter.number - 1 && (deleted + this.doc.sliceString(from, to)).includes('|')
+    if (added.length > DELIMITERS_MAX || !this.changes.some(isInHeader)) return
+    const columns = cellsOf(delimiter.text).length
+    for (const { from, text } of blockAt(this.doc, delimiter.from, isRow).filter(row => row.from > delimiter.from)) {
+      const cells = cellsOf(text)
+      const extra = cells.length > columns && added.length === 0 && removed.length === 1 && cells[removed[0]!]
+      if (extra && text.slice(...extra).trim() === '') this.delete(from + extra[0], from + extra[1] + 1)
+      if (cells.length >= columns || removed.length > 0 || added.length === 0 || !this.history.isOwn(from)) continue
+      for (const start of added.flatMap(column => cells[column]?.[0] ?? []))
+        this.splices.push({ from: from + start, to: from + start, insert: EMPTY_CELL })
+    }
+  }
+
+  /** Finds the pairs that open on a line, if it has gained a delimiter or a line break. */
+  private pairs(line: Line): Pair[] {
+    const pairs: Pair[] = []
+    const gained = ({ from, to }: Change): string =>
+      this.doc.sliceString(Math.max(from, line.from - 1), Math.min(to, line.to + 1))
+    if (!this.changes.some(change => /[*~`[\]\n]/.test(gained(change)))) return pairs
+    for (const { index } of [...line.text.matchAll(/[*~`[]/g)].slice(0, DELIMITERS_MAX)) {
+      const from = line.from + index
+      if (pairs.some(({ opener, closer }) => [opener, closer].some(part => part.from <= from && from < part.to))) continue
+      for (const [mark, closer] of PAIRS.filter(([mark]) => this.hasWhole(from, mark))) {
+        const to = from + mark.length
+        const next = this.history.insertedNext(to - 1) ?? to
+        if (next <= to || !this.hasWhole(next, closer)) continue
+        const length = mark === LINK ? this.doc.sliceString(next, this.doc.lineAt(next).to).indexOf(')') + 1 : closer.length
+        if (length > 0) pairs.push({ mark, opener: { from, to }, closer: { from: next, to: next + length } })
+      }
+    }
+    return pairs
+  }
+
+  /** Repairs formats that are doubled, cross each other, or were torn apart by a new line. */
+  private formats(pairs: Pair[]): void {
+    pairs.forEach((first, index) => {
+      const end = first.closer.from
+      const isSplit = (start = end): boolean => this.doc.lineAt(start).to < end
+      const start = first.mark !== FENCE && isSplit(first.opener.to) ? this.history.collision(end) : undefined
+      if (isSplit(start)) this.relocate(first.closer, start!)
+      for (const second of pairs.slice(index + 1).filter(({ opener }) => opener.from < end)) this.overlap(first, second)
+    })
+    // Extending or shortening a format inserts a single delimiter.
+    for (const at of this.edges) {
+      const mark = ['**', '~~', '*', '`'].find(mark => this.has(at - mark.length, mark + mark))
+      const isPaired = ({ opener, closer }: Pair): boolean => [opener, closer].some(({ from, to }) => from <= at && at <= to)
+      if (mark === undefined || this.doc.lineAt(at).text.split(mark).length % 2 === 1) continue
+      if (!pairs.some(isPaired) && this.collides(at, mark.length > 1)) this.delete(at, at + mark.length)
+    }
+  }
+
+  /** Nests two overlapping pairs properly, or removes one if they cannot both stay. */
+  private overlap(first: Pair, second: Pair): void {
+    const meet = (left: Part, right: Part): number | undefined => (left.to === right.from ? left.to : undefined)
+    const [openers, closers] = [meet(first.opener, second.opener), meet(first.closer, second.closer)]
+    const [seam, isSame] = [openers ?? closers ?? meet(second.closer, first.closer), first.mark === second.mark]
+    if (isSame && seam && this.collides(seam, true)) {
+      this.remove(openers && first.closer.to < second.closer.from ? first : second)
+      return
+    }
+    const canCross = first.mark + second.mark === '***' ? seam : isSame && /^[*~]/.test(first.mark)
+    if (first.closer.from > second.closer.from || canCross) return
+    if (this.history.author(first.opener.from) === this.history.author(second.opener.from)) return
+    const between = this.doc.sliceString(first.opener.to, second.opener.from)
+    // Inline code cannot contain formats, and a link's author may still be typing its address.
+    if (closers && first.mark !== '`' && second.mark !== LINK) this.relocate(second.closer, first.closer.from)
+    else if (markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
+    else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
+    else if (/^[*~]/.test(second.mark) && first.mark[0] !== '`' && this.history.isOwn(second.opener.from)) {
+      const { from, to } = first.closer
+      if (!this.changes.some(change => change.from <= from && from < change.to)) return
+      // Our format ends inside the other one, and resumes after it.
+      for (const at of [from, to + Number(this.has(to, ' '))]) this.splices.push({ from: at, to: at, insert: second.mark })
+    }
+  }
+
+  /** Removes a pair, unless it is a link whose address has been entered. */
+  private remove({ mark, opener, closer }: Pair): void {
+    if (mark !== LINK || this.has(closer.from, NEW_LINK_END)) this.splices.push(opener, closer)
+  }
+
+  /** Moves a delimiter if it is ours. Otherwise its author does. */
+  private relocate({ from, to }: Part, at: number): void {
+    if (this.history.isOwn(from)) this.splices.push({ from: at, to: at, insert: this.doc.sliceString(from, to) }, { from, to })
+  }
+
+  /** True if this change made two insertions meet at `at`. An undo leaves no evidence, so the markup must be meaningless. */
+  private collides(at: number, isMeaningless: boolean): boolean {
+    const { changes, history } = this
+    if (this.undone === null) return changes.some(({ from, to }) => from <= at && at <= to) && history.collision(at) !== undefined
+    const isEdge = changes.some(({ from, to }) => from < to && (at === from || at === to))
+    return isMeaningless && isEdge && history.author(at - 1) !== history.author(at)
+  }
+
+  private has(at: number, markup: string): boolean {
+    return this.doc.sliceString(at, at + markup.length) === markup
+  }
+
+  /** True if `markup` is at this position and was inserted in one piece. */
+  private hasWhole(at: number, markup: string): boolean {
+    return (
+      this.has(at, markup) && [...markup.slice(1)].every((_, index) => this.history.insertedNext(at + index) === at + index + 1)
+    )
+  }
+
+  private delete(from: number, to: number): void {
+    this.splices.push({ from, to })
+  }
+}

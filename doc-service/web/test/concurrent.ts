@@ -1,0 +1,94 @@
+// Plays a round of `shared/markdown/src/tests/intent_test.rs` with the web app's commands and Yjs.
+
+import { ChangeSet, Text, type TransactionSpec } from '@codemirror/state'
+import type { EditorView } from '@codemirror/view'
+import * as Y from 'yjs'
+import { commands } from '../src/text/commands'
+import { repair } from '../src/text/repair'
+import { parsed } from './seen'
+
+/** Anchor, head, a command's name or nothing, and the text that is typed afterwards. */
+type Action = [number, number, keyof typeof commands | '', string]
+
+interface Round {
+  text: string
+  users: Action[][]
+  undoing: number[]
+}
+
+class User {
+  readonly doc = new Y.Doc()
+  readonly text = this.doc.getText('content')
+  readonly undoManager = new Y.UndoManager(this.text, { captureTimeout: Infinity })
+  outbox: Uint8Array[] = []
+
+  constructor(client: number) {
+    this.doc.clientID = client
+    this.doc.on('update', (update, origin) => origin !== 'remote' && this.outbox.push(update))
+  }
+
+  act([anchor, head, command, typed]: Action): void {
+    const view = {
+      state: parsed(this.text.toString(), { anchor, head }),
+      focus: () => {},
+      dispatch: (...specs: TransactionSpec[]) => {
+        const { state, changes } = view.state.update(...specs)
+        view.state = state
+        this.doc.transact(() =>
+          changes.iterChanges((from, to, at, _, inserted) => {
+            this.text.delete(at, to - from)
+            this.text.insert(at, inserted.toString())
+          }),
+        )
+      },
+    }
+    if (command !== '') commands[command](view as unknown as EditorView)
+    const { from, to } = view.state.selection.main
+    view.dispatch({ changes: { from: command === '' ? from : to, to, insert: typed } })
+  }
+
+  /** Makes a change, and repairs the text as the editor does. */
+  change(run: () => Y.UndoManager['currStackItem'] | undefined): void {
+    const before = Text.of(this.text.toString().split('\n'))
+    const specs: Array<{ from: number; to: number; insert: string }> = []
+    const observer = ({ delta }: Y.YTextEvent): void => {
+      let from = 0
+      for (const { retain = 0, delete: deleted = 0, insert = '' } of delta) {
+        specs.push({ from, to: from + deleted, insert: String(insert) })
+        from += retain + deleted
+      }
+    }
+    this.text.observe(observer)
+    const undone = run() ?? null
+    this.text.unobserve(observer)
+    const changes = ChangeSet.of(specs, before.length)
+    repair(this, before, changes.apply(before), changes, undone)
+  }
+}
+
+/** Returns each user's final text. */
+export function play({ text, users: actions, undoing }: Round): string[] {
+  const creator = new User(99)
+  creator.text.insert(0, text)
+  const users = actions.map((_, index) => new User(index + 1))
+  const synchronize = (): void => {
+    while (users.some(user => user.outbox.length > 0)) {
+      for (const sender of users) {
+        const updates = sender.outbox.splice(0)
+        // The last user was offline, and sends everything at once.
+        for (const update of sender === users.at(-1) ? [Y.mergeUpdates(updates)] : updates)
+          for (const user of users) user.change(() => Y.applyUpdate(user.doc, update, 'remote'))
+      }
+    }
+  }
+  users.forEach((user, index) => {
+    Y.applyUpdate(user.doc, creator.outbox[0]!, 'remote')
+    for (const action of actions[index]!) user.act(action)
+  })
+  synchronize()
+  for (const index of undoing) {
+    users[index]!.change(() => users[index]!.undoManager.undo())
+    synchronize()
+  }
+  return users.map(user => user.text.toString())
+}

@@ -1,0 +1,36 @@
+// Renders Markdown with the Read view, into just enough of a DOM to print its structure.
+
+import { Preview } from '../src/text/preview'
+
+/** Elements that have no counterpart in the exports' events. Tight lists have no paragraphs there. */
+const TRANSPARENT = new Set(['article', 'div', 'span', 'label', 'thead', 'tbody', 'p'])
+
+class Element {
+  children: Array<Element | string> = []
+  dataset = {}
+  attributes: Record<string, string> = {}
+  addEventListener = () => {}
+  removeAttribute = () => {}
+  normalize = () => {}
+  setAttribute = (name: string, value: string) => Object.assign(this.attributes, { [name]: value })
+  append = (...children: Element[]) => this.children.push(...children)
+  replaceChildren = (...children: Element[]) => Object.assign(this, { children })
+
+  constructor(readonly tagName: string) {}
+
+  toString(): string {
+    const { href, start, checked, class: name } = this.attributes
+    const content = this.children.join('')
+    if (this.tagName === 'input') return checked === undefined ? '☐' : '☑'
+    if (TRANSPARENT.has(this.tagName)) return content
+    return `<${this.tagName} ${href ?? start ?? name?.replace('md-', '') ?? ''}>${content}</>`
+  }
+}
+
+export function rendered(source: string): string {
+  const document = { createElement: (tag: string) => new Element(tag), createTextNode: (text: string) => text }
+  Object.assign(globalThis, { document, HTMLElement: Element })
+  const preview = new Preview()
+  preview.show(source)
+  return String(preview.element)
+}

@@ -1,0 +1,163 @@
+//! The Markdown dialect of the editors and the exports (docs/decisions/markdown-dialect.md).
+
+use std::ops::Range;
+
+use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
+
+/// The extensions of GitHub Flavored Markdown, plus footnotes and mathematics.
+pub const OPTIONS: Options = Options::ENABLE_TABLES
+    .union(Options::ENABLE_STRIKETHROUGH)
+    .union(Options::ENABLE_TASKLISTS)
+    .union(Options::ENABLE_FOOTNOTES)
+    .union(Options::ENABLE_MATH);
+
+/// Longest bare URL that becomes a link, in bytes.
+pub(crate) const URL_BYTES_MAX: usize = 2_048;
+
+/// Longest part of an email address before the `@` (RFC 5321, 4.5.3.1.1).
+const MAILBOX_BYTES_MAX: usize = 64;
+
+const URL_PREFIXES: [&str; 3] = ["https://", "http://", "www."];
+
+/// A parser event with its byte range in the source.
+type Located<'a> = (Event<'a>, Range<usize>);
+
+/// Parses a document into events with their byte ranges.
+///
+/// Unlike pulldown-cmark's own events, every line break is hard, bare URLs and email addresses are
+/// autolinks, and `~one~` and `$5-$6` are plain text.
+pub fn parse(source: &str) -> Vec<Located<'_>> {
+    adapt(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
+}
+
+/// Applies the dialect to pulldown-cmark's events.
+pub(crate) fn adapt<'a>(source: &'a str, mut events: impl Iterator<Item = Located<'a>>) -> Vec<Located<'a>> {
+    // The parser splits text at punctuation, so it is joined again before it is searched for links.
+    let (mut out, mut plain, mut verbatim_depth) = (Vec::new(), 0..0, 0);
+    while let Some((event, range)) = events.next() {
+        let written = &source[range.clone()];
+        let continues_url = || {
+            plain.end == range.start
+                && written.len() <= URL_BYTES_MAX
+                && ends_in_url(&source[plain.clone()])
+                && !written.contains(ends_url)
+        };
+        let text = match &event {
+            Event::Text(text) if **text == *written || continues_url() => Some(range.clone()),
+            Event::InlineMath(_)
+                if continues_url() || source[range.end..].starts_with(|it: char| it.is_ascii_digit()) =>
+            {
+                Some(range.clone())
+            }
+            Event::Start(Tag::Emphasis | Tag::Strong | Tag::Strikethrough) if continues_url() => {
+                events.find(|(_, other)| *other == range).map(|(_, range)| range)
+            }
+            Event::Start(Tag::Strikethrough) if !written.starts_with("~~") => {
+                Some(range.start..range.start + 1)
+            }
+            Event::End(TagEnd::Strikethrough) if !written.starts_with("~~") => Some(range.end - 1..range.end),
+            _ => None,
+        };
+        match text {
+            Some(text) if verbatim_depth > 0 => out.push(text_event(source, text)),
+            Some(text) if text.start == plain.end => plain.end = text.end,
+            Some(text) => push_with_links(source, std::mem::replace(&mut plain, text), &mut out),
+            None => {
+                push_with_links(source, std::mem::take(&mut plain), &mut out);
+                let event = match event {
+                    Event::SoftBreak => Event::HardBreak,
+                    Event::InlineHtml(tag) if matches!(&*tag, "<br>" | "<br/>" | "<br />") => {
+                        Event::HardBreak
+                    }
+                    event => event,
+                };
+                match event {
+                    Event::Start(Tag::CodeBlock(_) | Tag::Link { .. } | Tag::Image { .. }) => {
+                        verbatim_depth += 1
+                    }
+                    Event::End(TagEnd::CodeBlock | TagEnd::Link | TagEnd::Image) => verbatim_depth -= 1,
+                    _ => {}
+                }
+                out.push((event, range));
+            }
+        }
+    }
+    out
+}
+
+fn text_event(source: &str, range: Range<usize>) -> Located<'_> {
+    (Event::Text(source[range.clone()].into()), range)
+}
+
+fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<Located<'a>>) {
+    let (mut done, mut searched) = (plain.start, plain.start);
+    for (offset, _) in source[plain.clone()].match_indices(|it: char| it.is_ascii_alphanumeric()) {
+        let start = plain.start + offset;
+        if start < done.max(searched) || is_inside_word(&source[..start]) {
+            continue;
+        }
+        let rest = &source[start..plain.end];
+        let (scheme, link) = match url_at(rest, &source[plain.end..]) {
+            Some(url) => (if url.starts_with('w') { "https://" } else { "" }, url),
+            None if let Some(email) = email_at(rest) => ("mailto:", email),
+            None if URL_PREFIXES.iter().any(|prefix| rest.starts_with(prefix)) => {
+                searched = start + rest.find(ends_url).unwrap_or(rest.len());
+                continue;
+            }
+            None => continue,
+        };
+        let (dest_url, range) = (format!("{scheme}{link}").into(), start..start + link.len());
+        let tag = Tag::Link { link_type: LinkType::Autolink, dest_url, title: "".into(), id: "".into() };
+        out.extend((done < start).then(|| text_event(source, done..start)));
+        done = range.end;
+        out.push((Event::Start(tag), range.clone()));
+        out.extend([text_event(source, range.clone()), (Event::End(TagEnd::Link), range)]);
+    }
+    out.extend((done < plain.end).then(|| text_event(source, done..plain.end)));
+}
+
+/// Returns true if a link that started after this text would be the tail of a longer address.
+fn is_inside_word(before: &str) -> bool {
+    let before = before.strip_suffix(['.', '_', '+', '-', '\'']).unwrap_or(before);
+    // East Asian scripts put no space before a URL.
+    before.ends_with(|it: char| it == '\\' || (it.is_alphanumeric() && it < '\u{2e80}'))
+}
+
+fn ends_url(character: char) -> bool {
+    character.is_whitespace() || "<>|`[]\"\\".contains(character)
+}
+
+fn ends_in_url(text: &str) -> bool {
+    let tail = &text[text.floor_char_boundary(text.len().saturating_sub(URL_BYTES_MAX))..];
+    tail.rsplit(ends_url).next().is_some_and(|word| URL_PREFIXES.iter().any(|prefix| word.contains(prefix)))
+}
+
+/// Returns the URL at the start of `text`, without trailing punctuation (GFM, "Autolinks (extension)").
+fn url_at<'a>(text: &'a str, following: &str) -> Option<&'a str> {
+    URL_PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix))?.strip_prefix(char::is_alphanumeric)?;
+    let mut url = text[..text.ceil_char_boundary(URL_BYTES_MAX + 1)].split(ends_url).next()?;
+    // Part of a URL would lead to the wrong page.
+    let is_cut_by_escape = url == text && following.starts_with('\\') && !following.starts_with("\\\n");
+    if url.len() > URL_BYTES_MAX || is_cut_by_escape {
+        return None;
+    }
+    let mut unmatched = url.matches(')').count().saturating_sub(url.matches('(').count());
+    while url.ends_with(|last| "?!.,:;'*_~".contains(last) || (last == ')' && unmatched > 0)) {
+        unmatched -= usize::from(url.ends_with(')'));
+        url = &url[..url.len() - 1];
+    }
+    Some(url)
+}
+
+fn email_at(text: &str) -> Option<&str> {
+    let length = |text: &str, punctuation: &[u8], limit| {
+        text.bytes()
+            .take(limit)
+            .take_while(|it| it.is_ascii_alphanumeric() || punctuation.contains(it))
+            .count()
+    };
+    let mailbox = length(text, b"._+-", MAILBOX_BYTES_MAX);
+    let rest = text[mailbox..].strip_prefix('@')?;
+    let domain = rest[..length(rest, b".-", URL_BYTES_MAX)].trim_end_matches(['.', '-']);
+    domain.contains('.').then(|| &text[..=mailbox + domain.len()])
+}

@@ -1,0 +1,190 @@
+//! Bold, italic, strikethrough and inline code, which work as switches.
+
+use std::ops::Range;
+
+use crate::edit::{Edit, Selection};
+use crate::formats::line_mark;
+use crate::lines::{self, Prefix, run};
+use crate::tables;
+
+const DELIMITERS: &str = "*~`";
+
+type Changes<'a> = Vec<(Range<usize>, &'a str)>;
+
+/// Turns a format off if the whole selection has it, and on otherwise.
+pub(crate) fn toggle(edit: &mut Edit, mark: &str) {
+    let (text, selected) = (&edit.text, edit.selection.range());
+    if selected.is_empty() {
+        return toggle_at_caret(edit, mark);
+    }
+    // A format cannot span two blocks or cells, nor start or end with a space.
+    let parts: Vec<_> = (edit.selected_lines().into_iter().flat_map(|line| scopes(text, line)))
+        .map(|scope| (trim(text, scope.start.max(selected.start)..scope.end.min(selected.end)), scope))
+        .filter(|(part, _)| !is_blank(&text[part.clone()]))
+        .map(|(part, scope)| (part, formatted(text, scope, mark, None)))
+        .collect();
+    let is_on = parts.iter().all(|(part, spans)| covering(spans, part).is_some());
+    let (Some((first, _)), Some((last, _))) = (parts.first(), parts.last()) else { return };
+    let changes: Changes = (parts.iter())
+        .flat_map(|(part, spans)| match covering(spans, part) {
+            Some(span) if is_on => turn_off(text, span, part, mark),
+            _ => turn_on(spans, part, mark),
+        })
+        .collect();
+    let (start, end) = (mapped(&changes, first.start, true), mapped(&changes, last.end, false));
+    let (anchor, head) =
+        if edit.selection.anchor < edit.selection.head { (start, end) } else { (end, start) };
+    edit.replace_all(changes);
+    edit.selection = Selection { anchor, head };
+}
+
+fn toggle_at_caret(edit: &mut Edit, mark: &str) {
+    let (text, at, length) = (&edit.text, edit.selection.head, mark.len());
+    let spans = formatted_near(text, at, mark);
+    let caret = match covering(&spans, &(at..at)).cloned() {
+        None => {
+            edit.insert(at, &mark.repeat(2));
+            at + length
+        }
+        Some(span) if span.end == at && spans.iter().any(|next| next.start == at) => {
+            return edit.replace(at - length..at + length, "");
+        }
+        Some(span) if span.start == at => at + length,
+        Some(span) if span.end == at => at - length,
+        Some(span) if is_blank(&text[at..span.end]) && !is_blank(&text[span.start..at]) => {
+            // Formats nested inside this one continue after it.
+            let inner = text[at..span.end - length].trim().to_owned();
+            step_out(edit, span.end);
+            edit.insert(edit.selection.head, &inner.chars().rev().chain(inner.chars()).collect::<String>());
+            edit.selection.head - inner.len()
+        }
+        Some(span) => {
+            let changes = turn_off(text, &span, &(at..at), mark);
+            let reopens_here = changes.last() == Some(&(at..at, mark));
+            let caret = mapped(&changes, at, true) - if reopens_here { length } else { 0 };
+            edit.replace_all(changes);
+            caret
+        }
+    };
+    edit.select(caret..caret);
+}
+
+/// Moves a caret at the end of formatted text past the closing delimiters, so that Enter does not split them
+/// off. Returns false if there are none.
+pub(crate) fn leave(edit: &mut Edit) -> bool {
+    let (text, at) = (&edit.text, edit.selection.head);
+    let ends_here = |span: &Range<usize>| {
+        span.contains(&at)
+            && span.end <= at + run(&text[at..], DELIMITERS)
+            && !is_blank(&text[span.start..at])
+    };
+    let spans = ["**", "*", "~~", "`"].into_iter().flat_map(|mark| formatted_near(text, at, mark));
+    let is_at_end = edit.selection.anchor == at && spans.into_iter().any(|span| ends_here(&span));
+    if is_at_end {
+        step_out(edit, at + run(&text[at..], DELIMITERS));
+    }
+    is_at_end
+}
+
+/// Moves the caret to `end`, along with the spaces before it: `**word **` would not be bold.
+fn step_out(edit: &mut Edit, end: usize) {
+    let at = edit.selection.head;
+    let spaces = edit.text[..at].trim_end_matches(' ').len()..at;
+    edit.replace_all(vec![(end..end, &" ".repeat(spaces.len())), (spaces, "")]);
+    edit.select(end..end);
+}
+
+/// Formats `part`, merging it with the formatted spans that it touches.
+fn turn_on<'a>(spans: &[Range<usize>], part: &Range<usize>, mark: &'a str) -> Changes<'a> {
+    let (mut changes, mut is_opened, mut is_closed) = (Vec::new(), false, false);
+    for span in spans.iter().filter(|span| span.start <= part.end && part.start <= span.end) {
+        changes.extend(
+            (span.start > part.start || is_opened).then(|| (span.start..span.start + mark.len(), "")),
+        );
+        changes.extend((span.end < part.end).then(|| (span.end - mark.len()..span.end, "")));
+        is_opened |= span.start <= part.start;
+        is_closed |= span.end >= part.end;
+        if is_closed {
+            break;
+        }
+    }
+    changes.extend((!is_opened).then_some((part.start..part.start, mark)));
+    changes.extend((!is_closed).then_some((part.end..part.end, mark)));
+    changes
+}
+
+/// Removes the format from `part` of a span. The rest of the span keeps it.
+fn turn_off<'a>(text: &str, span: &Range<usize>, part: &Range<usize>, mark: &'a str) -> Changes<'a> {
+    let (opener, closer) = (span.start..span.start + mark.len(), span.end - mark.len()..span.end);
+    let [start, end] = [part.start, part.end].map(|at| at.clamp(opener.end, closer.start));
+    let [left, right] = [span.start..start, end..span.end].map(|side| trim(text, side));
+    vec![
+        if is_blank(&text[left.clone()]) { (opener, "") } else { (left.end..left.end, mark) },
+        if is_blank(&text[right.clone()]) { (closer, "") } else { (right.start..right.start, mark) },
+    ]
+}
+
+/// Returns the parts of a line that can be formatted: its table cells, or the text after its block marker.
+fn scopes(text: &str, line: Range<usize>) -> Vec<Range<usize>> {
+    let source = &text[line.clone()];
+    if tables::is_delimiter_row(source) {
+        return Vec::new();
+    }
+    if tables::is_row(source) {
+        return tables::cells(text, line);
+    }
+    let start = line_mark(text, line.start + Prefix::of(source).lead.len()..line.end).end;
+    std::iter::once(start..line.end).collect()
+}
+
+fn formatted_near(text: &str, caret: usize, mark: &str) -> Vec<Range<usize>> {
+    let scopes = scopes(text, lines::at(text, caret));
+    scopes.into_iter().flat_map(|scope| formatted(text, scope, mark, Some(caret))).collect()
+}
+
+/// Finds the spans that `mark` encloses, delimiters included. The parser cannot do this, because a span that
+/// is being typed at the caret may still be empty or end with a space.
+fn formatted(text: &str, scope: Range<usize>, mark: &str, caret: Option<usize>) -> Vec<Range<usize>> {
+    let (mut spans, mut opened, mut end) = (Vec::new(), None, scope.start);
+    while let Some(offset) = text[end..scope.end].find(&mark[..1]) {
+        let start = end + offset;
+        if text[..start].ends_with('\\') {
+            end = start + 1;
+            continue;
+        }
+        end = start + run(&text[start..scope.end], mark);
+        end = caret.filter(|caret| start < *caret).map_or(end, |caret| caret.min(end));
+        // Two stars are bold and not italic, and three are both.
+        let has_mark = if mark.len() == 1 { (end - start) % 2 == 1 } else { end - start >= mark.len() };
+        let is_visible = |character: char| !character.is_whitespace();
+        match opened {
+            _ if !has_mark => {}
+            Some(from) if caret == Some(start) || text[..start].ends_with(is_visible) => {
+                spans.push(from..start + mark.len());
+                opened = None;
+            }
+            _ if text[end..].starts_with(is_visible) => opened = Some(end - mark.len()),
+            _ => {}
+        }
+    }
+    spans
+}
+
+fn covering<'a>(spans: &'a [Range<usize>], part: &Range<usize>) -> Option<&'a Range<usize>> {
+    spans.iter().find(|span| span.start <= part.start && part.end <= span.end)
+}
+
+fn is_blank(text: &str) -> bool {
+    text.chars().all(|character| character.is_whitespace() || DELIMITERS.contains(character))
+}
+
+fn trim(text: &str, range: Range<usize>) -> Range<usize> {
+    let rest = text.get(range.clone()).unwrap_or_default().trim_start();
+    range.end - rest.len()..range.end - rest.len() + rest.trim_end().len()
+}
+
+/// Maps a position through changes. `is_after` puts it after text that is inserted exactly there.
+fn mapped(changes: &Changes, at: usize, is_after: bool) -> usize {
+    let earlier = changes.iter().filter(|(range, _)| range.start < at + usize::from(is_after));
+    earlier.fold(at, |moved, (range, text)| moved + text.len() - (range.end.min(at) - range.start))
+}

@@ -1,0 +1,438 @@
+//! Cleans up markup that several users inserted at the same place (docs/decisions/colliding-markup.md).
+//!
+//! Any peer may delete a duplicate, because all of them keep the same copy. Only the author of a marker or a
+//! row inserts anything. Document positions count characters here.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use rustidocs_document::TextDocument;
+use rustidocs_document::guard::Broken;
+use rustidocs_document::text::{Delta, TextChange, VisibleText};
+
+use crate::dialect::URL_BYTES_MAX;
+use crate::formats::line_mark;
+use crate::lines::{Prefix, run};
+use crate::tables::{EMPTY_CELL, cells, is_delimiter_row, is_row};
+
+/// Most changes that are examined in one update, and most delimiters on one line. Each costs a search through
+/// the document's edits.
+const CHANGES_MAX: usize = 500;
+const DELIMITERS_MAX: usize = 64;
+
+/// Longest line that is examined.
+const LINE_CHARS_MAX: usize = 16_000;
+
+const FENCE: &str = "```\n";
+const LINK: &str = "[";
+const NEW_LINK_END: &str = "](https://)";
+
+/// The opening and closing delimiters that commands insert, in that order and with nothing in between.
+const PAIRS: [(&str, &str); 6] =
+    [(FENCE, "\n```"), ("**", "**"), ("~~", "~~"), ("*", "*"), ("`", "`"), (LINK, "](")];
+
+/// The source of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// Updates from other users.
+    Remote,
+    /// This user's undo or redo, which can restore markup that another user has restored or replaced already.
+    Undo {
+        /// True if the reverted step had inserted something.
+        had_insertions: bool,
+    },
+}
+
+/// Repairs a document that `steps` have just changed from `before`. Returns the change to show and publish,
+/// or `None` if nothing collided.
+///
+/// # Errors
+///
+/// [`Broken`] if the merge engine fails.
+pub fn repair(
+    document: &mut TextDocument,
+    before: &VisibleText,
+    steps: &[Delta],
+    cause: Cause,
+) -> Result<Option<TextChange>, Broken> {
+    let (text, changes) = (document.visible(), changes(before, steps));
+    let mut repair = Repair { document, changes: &changes, cause, splices: Vec::new() };
+    let ends = changes.iter().flat_map(|change| [change.inserted.start, change.inserted.end]);
+    let mut pairs = Vec::new();
+    for number in ends.map(|at| text.line_of(at).0).collect::<BTreeSet<_>>() {
+        if text.scalar_of_line(number + 1) - text.scalar_of_line(number) > LINE_CHARS_MAX {
+            continue;
+        }
+        let line = Line::of(text, number);
+        repair.block_markers(&line);
+        repair.checkbox(&line);
+        let is_row_above =
+            |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::of(text, it).text));
+        if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
+            repair.table(&line, number);
+        }
+        pairs.extend(repair.pairs(&line));
+    }
+    repair.formats(&pairs);
+    repair.stranded_ticks();
+
+    let (mut splices, mut done) = (repair.splices, 0);
+    splices.sort_by_key(|(range, _)| (range.start, range.end));
+    splices.retain(|(range, _)| (done <= range.start).then(|| done = range.end).is_some());
+    if splices.is_empty() { Ok(None) } else { document.repair(&splices) }
+}
+
+struct Change {
+    /// The new characters.
+    inserted: Range<usize>,
+    /// The text that they replace.
+    deleted: String,
+}
+
+fn changes(before: &VisibleText, steps: &[Delta]) -> Vec<Change> {
+    let (mut changes, mut old, mut new) = (Vec::new(), 0, 0);
+    let is_retain = |step: &Delta| matches!(step, Delta::Retain(_));
+    for group in steps.chunk_by(|one, other| is_retain(one) == is_retain(other)).take(2 * CHANGES_MAX) {
+        let (old_start, start) = (old, new);
+        for step in group {
+            match step {
+                Delta::Retain(count) => (old, new) = (old + count, new + count),
+                Delta::Delete(count) => old += count,
+                Delta::Insert(text) => new += text.chars().count(),
+            }
+        }
+        if !is_retain(&group[0]) {
+            changes.push(Change { inserted: start..new, deleted: before.slice(old_start..old) });
+        }
+    }
+    changes
+}
+
+struct Line {
+    start: usize,
+    end: usize,
+    text: String,
+}
+
+impl Line {
+    fn of(document: &VisibleText, number: usize) -> Line {
+        let start = document.scalar_of_line(number);
+        let end = if number + 1 < document.lines() {
+            document.scalar_of_line(number + 1) - 1
+        } else {
+            document.len()
+        };
+        Line { start, end, text: document.slice(start..end) }
+    }
+
+    /// Converts a byte offset in the line to a position in the document.
+    fn position(&self, byte: usize) -> usize {
+        self.start + self.text[..byte].chars().count()
+    }
+
+    /// Returns the heading, list or quote marker at a position, or an empty string.
+    fn marker_at(&self, at: usize) -> &str {
+        let byte = self.text.char_indices().nth(at - self.start).map_or(self.text.len(), |(byte, _)| byte);
+        let marker = line_mark(&self.text, byte..self.text.len());
+        if marker.start == byte { &self.text[marker] } else { "" }
+    }
+}
+
+/// The two delimiters of one formatting command.
+struct Pair {
+    mark: &'static str,
+    opener: Range<usize>,
+    closer: Range<usize>,
+}
+
+struct Repair<'a> {
+    document: &'a TextDocument,
+    changes: &'a [Change],
+    cause: Cause,
+    splices: Vec<(Range<usize>, String)>,
+}
+
+impl Repair<'_> {
+    /// Repairs `## ## Title`, doubled indentation, and a marker that concurrent text pushed into the line.
+    fn block_markers(&mut self, line: &Line) {
+        let prefix = Prefix::of(&line.text);
+        let lead = line.start + prefix.lead.len();
+        let mut spaces = (line.start + prefix.lead.trim_end().len() + 1..lead).take(DELIMITERS_MAX);
+        if let Some(at) = spaces.find(|at| prefix.is_item() && self.collides(*at, false)) {
+            self.delete(at..lead);
+        }
+        let first = line.start + run(&line.text, " \t");
+        // Undoing a marker or tick that a colleague has replaced since must not bring back the older one.
+        if self.cause == (Cause::Undo { had_insertions: true })
+            && let Some(restored) = self.changes.iter().find(|it| it.inserted.start == first)
+            && self.changes.iter().all(|it| it.deleted.is_empty())
+        {
+            let Range { start, end } = restored.inserted;
+            let is_marker = end == start + line.marker_at(start).len() && !line.marker_at(end).is_empty();
+            if is_marker || (end == start + 1 && self.has(start, "x")) {
+                return self.delete(start..end);
+            }
+        }
+        let (mut at, mut previous) = (first + line.marker_at(first).len(), line.marker_at(first));
+        if at > first && self.has(at, FENCE) && self.collides(at, false) {
+            self.delete(first..at);
+        }
+        while at < first + DELIMITERS_MAX && !line.marker_at(at).is_empty() {
+            let marker = line.marker_at(at);
+            // `> - item` and `## 1. Title` are ordinary Markdown.
+            let [outer, inner] = [previous, marker].map(Prefix::of);
+            let is_meaningless = (outer.is_item() && inner.is_item())
+                || (previous.starts_with('#') && inner.digits().is_empty())
+                || !outer.task.is_empty();
+            if self.collides(at, is_meaningless) {
+                self.delete(at..at + marker.len());
+            }
+            (at, previous) = (at + marker.len(), marker);
+        }
+        // The other user may also have indented their marker.
+        let indented = line_mark(&line.text, at - line.start..line.text.len());
+        if !indented.is_empty() && self.collides(at, false) {
+            return self.delete(at..line.start + indented.end);
+        }
+        for end in self.changes.iter().map(|it| it.inserted.end).filter(|end| at < *end && *end < line.end) {
+            let marker = line.marker_at(end);
+            if !marker.is_empty()
+                && self.is_own(end)
+                && self.document.collision(end).is_some_and(|it| it <= at)
+            {
+                self.delete(end..end + marker.len());
+                self.splices.extend((at == first).then(|| (at..at, marker.to_owned())));
+            }
+        }
+    }
+
+    /// Repairs `- [xx]`.
+    fn checkbox(&mut self, line: &Line) {
+        let prefix = Prefix::of(&line.text);
+        let Some(rest) = line.text[prefix.len()..].strip_prefix('[').filter(|_| prefix.is_item()) else {
+            return;
+        };
+        let (start, count) = (line.start + prefix.len() + 1, run(rest, " xX").min(DELIMITERS_MAX));
+        if rest[count..].starts_with("] ") && (start + 1..start + count).any(|at| self.collides(at, true)) {
+            self.delete(start + 1..start + count);
+        }
+    }
+
+    /// Removes a tick whose checkbox was deleted around it.
+    fn stranded_ticks(&mut self) {
+        for [left, right] in self.changes.array_windows() {
+            let (between, line) = (left.inserted.end..right.inserted.start, left.deleted.rsplit('\n').next());
+            let was_task =
+                line.is_some_and(|line| Prefix::of(line).is_item() && &line[Prefix::of(line).len()..] == "[");
+            if was_task
+                && ["x", " "].contains(&&*self.document.visible().slice(between.clone()))
+                && right.deleted.starts_with("] ")
+            {
+                self.delete(between);
+            }
+        }
+    }
+
+    /// Repairs doubled colons in a delimiter row, and the rows that missed a column's insertion or its undo.
+    fn table(&mut self, delimiter: &Line, number: usize) {
+        let pairs = (delimiter.start + 1..).zip(delimiter.text.as_bytes().windows(2));
+        for (at, _) in pairs.filter(|(_, pair)| *pair == b"::").take(DELIMITERS_MAX) {
+            if self.collides(at, true) {
+                self.delete(at..at + 1);
+            }
+        }
+        let text = self.document.visible();
+        let (mut added, mut removed) = (Vec::new(), Vec::new());
+        let is_inside = |it: &&Change| delimiter.start < it.inserted.start && it.inserted.end < delimiter.end;
+        for Change { inserted, deleted } in self.changes.iter().filter(is_inside) {
+            let column = text.slice(delimiter.start..inserted.start).matches('|').count().saturating_sub(1);
+            let new = text.slice(inserted.clone());
+            let old_column = (column + usize::from(new.starts_with('|'))).saturating_sub(added.len());
+            added.extend(new.matches('|').map(|_| old_column));
+            removed.extend(
+                (deleted.matches('|').count() == 1).then_some(column + usize::from(deleted.starts_with('|'))),
+            );
+        }
+        let columns = cells(&delimiter.text, 0..delimiter.text.len()).len();
+        // A command changes the header in the same update. A user who edits the source does not.
+        let header = text.scalar_of_line(number - 1)..delimiter.start;
+        let is_in_header = |Change { inserted, deleted }: &Change| {
+            header.contains(&inserted.start)
+                && (deleted.contains('|') || text.slice(inserted.clone()).contains('|'))
+        };
+        if added.len() > DELIMITERS_MAX || !self.changes.iter().any(is_in_header) {
+            return;
+        }
+        let rows = (number + 1..text.lines()).map(|number| Line::of(text, number));
+        for row in rows.take_while(|row| is_row(&row.text)) {
+            let cells = cells(&row.text, 0..row.text.len());
+            if cells.len() < columns && removed.is_empty() && !added.is_empty() && self.is_own(row.start) {
+                let starts = added.iter().filter_map(|column| Some(row.position(cells.get(*column)?.start)));
+                self.splices.extend(starts.map(|at| (at..at, EMPTY_CELL.to_owned())));
+            } else if let ([], [column]) = (&added[..], &removed[..])
+                && let Some(cell) = cells.get(*column).filter(|_| cells.len() > columns)
+                && row.text[cell.clone()].trim().is_empty()
+            {
+                self.delete(row.position(cell.start)..row.position(cell.end) + 1);
+            }
+        }
+    }
+
+    /// Finds the pairs that open on a line, if it has gained a delimiter or a line break.
+    fn pairs(&self, line: &Line) -> Vec<Pair> {
+        let is_relevant = |Change { inserted, .. }: &Change| {
+            let part = inserted.start.max(line.start.saturating_sub(1))..inserted.end.min(line.end + 1);
+            !part.is_empty() && self.document.visible().slice(part).contains(['*', '~', '`', '[', ']', '\n'])
+        };
+        let mut pairs: Vec<Pair> = Vec::new();
+        if !self.changes.iter().any(is_relevant) {
+            return pairs;
+        }
+        let starts =
+            (line.start..).zip(line.text.chars()).filter(|(_, character)| "*~`[".contains(*character));
+        for (at, _) in starts.take(DELIMITERS_MAX) {
+            if !pairs.iter().any(|pair| pair.opener.contains(&at) || pair.closer.contains(&at)) {
+                pairs.extend(PAIRS.iter().find_map(|(mark, closer)| {
+                    let end = self.has_whole(at, mark).then_some(at + mark.len())?;
+                    let next = self
+                        .document
+                        .inserted_next(end - 1)
+                        .filter(|it| *it > end && self.has_whole(*it, closer))?;
+                    let rest = || self.document.visible().slice(next..next + URL_BYTES_MAX);
+                    let length = if *mark == LINK {
+                        rest().chars().position(|it| it == ')')? + 1
+                    } else {
+                        closer.len()
+                    };
+                    Some(Pair { mark, opener: at..end, closer: next..next + length })
+                }));
+            }
+        }
+        pairs
+    }
+
+    /// Repairs formats that are doubled, cross each other, or were torn apart by a new line.
+    fn formats(&mut self, pairs: &[Pair]) {
+        for (index, first) in pairs.iter().enumerate() {
+            let is_split =
+                |start: &usize| self.document.visible().slice(*start..first.closer.start).contains('\n');
+            if first.mark != FENCE
+                && is_split(&first.opener.end)
+                && let Some(start) = self.document.collision(first.closer.start).filter(is_split)
+            {
+                self.relocate(&first.closer, start);
+            }
+            for second in pairs[index + 1..].iter().take_while(|it| it.opener.start < first.closer.start) {
+                self.overlap(first, second);
+            }
+        }
+        let text = self.document.visible();
+        // Extending or shortening a format inserts a single delimiter.
+        for at in self.changes.iter().flat_map(|change| [change.inserted.start, change.inserted.end]) {
+            let is_paired =
+                |pair: &Pair| [&pair.opener, &pair.closer].iter().any(|it| it.start <= at && at <= it.end);
+            let is_doubled = |mark: &&str| {
+                at >= mark.len() && self.has(at - mark.len(), &mark.repeat(2)) && !pairs.iter().any(is_paired)
+            };
+            if let Some(mark) = ["**", "~~", "*", "`"].into_iter().find(is_doubled)
+                && Line::of(text, text.line_of(at).0).text.matches(mark).count() % 2 == 1
+                && self.collides(at, mark.len() > 1)
+            {
+                self.delete(at..at + mark.len());
+            }
+        }
+    }
+
+    /// Nests two overlapping pairs properly, or removes one if they cannot both stay.
+    fn overlap(&mut self, first: &Pair, second: &Pair) {
+        let meet = |left: &Range<usize>, right: &Range<usize>| Some(left.end).filter(|at| *at == right.start);
+        let (openers, closers) = (meet(&first.opener, &second.opener), meet(&first.closer, &second.closer));
+        let seam = openers.or(closers).or(meet(&second.closer, &first.closer));
+        if first.mark == second.mark && seam.is_some_and(|at| self.collides(at, true)) {
+            return self.remove(if openers.is_some() && first.closer.end < second.closer.start {
+                first
+            } else {
+                second
+            });
+        }
+        let can_cross = match (first.mark, second.mark) {
+            ("*", "**") | ("**", "*") => seam.is_some(),
+            (one, other) => one == other && one.starts_with(['*', '~']),
+        };
+        let has_one_author =
+            || self.document.author(first.opener.start) == self.document.author(second.opener.start);
+        if second.closer.start < first.closer.start || can_cross || has_one_author() {
+            return;
+        }
+        let between = self.document.visible().slice(first.opener.end..second.opener.start);
+        // Inline code cannot contain formats, and a link's author may still be typing its address.
+        if closers.is_some() && first.mark != "`" && second.mark != LINK {
+            self.relocate(&second.closer, first.closer.start);
+        } else if line_mark(&between, 0..between.len()).len() == between.len() {
+            self.relocate(&second.opener, first.opener.start);
+        } else if closers.is_some_and(|at| self.collides(at, false)) {
+            self.remove(if second.mark == LINK { first } else { second });
+        } else if second.mark.starts_with(['*', '~'])
+            && !first.mark.starts_with('`')
+            && self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
+            && self.is_own(second.opener.start)
+        {
+            // Our format ends inside the other one, and resumes after it.
+            let resumes = first.closer.end + usize::from(self.has(first.closer.end, " "));
+            self.splices.extend([first.closer.start, resumes].map(|at| (at..at, second.mark.to_owned())));
+        }
+    }
+
+    /// Removes a pair, unless it is a link whose address has been entered.
+    fn remove(&mut self, Pair { mark, opener, closer }: &Pair) {
+        if *mark != LINK || self.has(closer.start, NEW_LINK_END) {
+            self.delete(opener.clone());
+            self.delete(closer.clone());
+        }
+    }
+
+    /// Moves a delimiter if it is ours. Otherwise its author does.
+    fn relocate(&mut self, delimiter: &Range<usize>, to: usize) {
+        if self.is_own(delimiter.start) {
+            self.splices.push((to..to, self.document.visible().slice(delimiter.clone())));
+            self.delete(delimiter.clone());
+        }
+    }
+
+    /// Returns true if this change made two insertions meet at `at`. After an undo there is no evidence of
+    /// that, so the caller must know that the markup `is_meaningless` as it stands.
+    fn collides(&self, at: usize, is_meaningless: bool) -> bool {
+        match self.cause {
+            Cause::Remote => {
+                self.changes.iter().any(|it| it.inserted.start <= at && at <= it.inserted.end)
+                    && self.document.collision(at).is_some()
+            }
+            Cause::Undo { .. } => {
+                let is_edge = |it: &Change| {
+                    !it.inserted.is_empty() && [it.inserted.start, it.inserted.end].contains(&at)
+                };
+                is_meaningless
+                    && self.changes.iter().any(is_edge)
+                    && self.document.author(at - 1) != self.document.author(at)
+            }
+        }
+    }
+
+    fn is_own(&self, at: usize) -> bool {
+        self.document.author(at) == Some(self.document.document().client())
+    }
+
+    fn has(&self, at: usize, markup: &str) -> bool {
+        self.document.visible().slice(at..at + markup.len()) == markup
+    }
+
+    /// Returns true if `markup` is at this position and was inserted in one piece.
+    fn has_whole(&self, at: usize, markup: &str) -> bool {
+        self.has(at, markup)
+            && (at + 1..at + markup.len()).all(|at| self.document.inserted_next(at - 1) == Some(at))
+    }
+
+    fn delete(&mut self, range: Range<usize>) {
+        self.splices.push((range, String::new()));
+    }
+}

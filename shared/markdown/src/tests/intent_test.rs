@@ -1,0 +1,352 @@
+//! Runs every pair of commands concurrently, in Rust and in TypeScript, and checks what the users meant.
+//!
+//! Each word is unique. A user's intent is how the words looked on their own screen before they synchronised.
+//! Afterwards every word must exist once, every property that a user changed must have the value that one of
+//! them chose, the others must be unchanged, and no markup may show.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pulldown_cmark::{Event, Tag, TagEnd};
+use rustidocs_document::TextDocument;
+use rustidocs_document::text::{Delta, VisibleText};
+use rustidocs_runtime::rng::Rng;
+use rustidocs_runtime::testing::cases;
+
+use super::*;
+
+const DOCUMENTS: [&str; 6] = [
+    "ant bee cat",
+    "## ant bee\n\n**cat** dog",
+    "1. ant\n2. bee cat",
+    "- [x] ant\n- [ ] bee",
+    "> ant bee",
+    "| ant | bee |\n| --- | --- |\n| cat | dog |\n| elk | fox |",
+];
+
+/// Anchor, head, a command's name, and the text that is typed after the selection. Without a command, the
+/// text replaces the selection.
+type Action = (usize, usize, &'static str, String);
+
+/// The properties of each word, by word and property name.
+type Appearance = BTreeMap<(String, &'static str), String>;
+
+const FORMATS: [&str; 5] = ["bold", "italic", "strike", "code", "link"];
+
+#[derive(Debug)]
+struct Round {
+    text: &'static str,
+    /// Each user's actions. The last user is offline.
+    users: Vec<Vec<Action>>,
+    /// The users who undo their actions afterwards, one after the other.
+    undoing: Vec<usize>,
+}
+
+struct User {
+    document: TextDocument,
+    outbox: Vec<Vec<u8>>,
+}
+
+/// Returns the changes of an action, or `None` if it does not apply.
+fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<Edit> {
+    let selection = Selection { anchor: *anchor, head: *head };
+    let mut edit = match COMMANDS.iter().find(|(known, _)| known == name) {
+        Some((_, command)) => edit(text, selection, *command)?,
+        None => Edit { text: text.to_owned(), selection, splices: Vec::new() },
+    };
+    let selected = edit.selection.range();
+    edit.replace(if name.is_empty() { selected } else { selected.end..selected.end }, typed);
+    Some(edit)
+}
+
+impl User {
+    fn repair(&mut self, before: &VisibleText, steps: &[Delta], cause: Cause) {
+        self.outbox.extend(repair(&mut self.document, before, steps, cause).unwrap().map(|it| it.update));
+    }
+}
+
+fn synchronize(users: &mut [User]) {
+    while users.iter().any(|user| !user.outbox.is_empty()) {
+        for sender in 0..users.len() {
+            let updates = std::mem::take(&mut users[sender].outbox);
+            for batch in updates.chunks(if sender + 1 == users.len() { usize::MAX } else { 1 }) {
+                for (_, user) in users.iter_mut().enumerate().filter(|(index, _)| *index != sender) {
+                    let before = user.document.visible().clone();
+                    let (steps, _) =
+                        user.document.apply(&batch.iter().map(Vec::as_slice).collect::<Vec<_>>());
+                    user.repair(&before, &steps, Cause::Remote);
+                }
+            }
+        }
+    }
+}
+
+impl Round {
+    /// Returns each user's final text.
+    fn play(&self) -> Vec<String> {
+        let initial = TextDocument::new(99).unwrap().splice(0, 0, self.text, 0).unwrap().unwrap();
+        let mut users = Vec::new();
+        for (client, actions) in (1..).zip(&self.users) {
+            let mut user =
+                User { document: TextDocument::load(client, &initial).unwrap(), outbox: Vec::new() };
+            for action in actions {
+                let edit = perform(&user.document.visible().to_string(), action).unwrap();
+                let splices = edit.splices.iter().map(|it| (it.chars.clone(), &it.text[..]));
+                user.outbox.extend(user.document.splice_all(splices).unwrap());
+            }
+            users.push(user);
+        }
+        synchronize(&mut users);
+        for index in &self.undoing {
+            let (before, user) = (users[*index].document.visible().clone(), &mut users[*index]);
+            if let Some(undone) = user.document.undo().unwrap() {
+                user.outbox.push(undone.update);
+                user.repair(&before, &undone.steps, Cause::Undo { had_insertions: undone.had_insertions });
+            }
+            synchronize(&mut users);
+        }
+        users.iter().map(|user| user.document.visible().to_string()).collect()
+    }
+
+    fn indents_numbered_item(&self) -> bool {
+        self.text.starts_with("1.") && self.users.iter().flatten().any(|action| action.2 == "tab")
+    }
+
+    fn check(&self, result: &str) -> Result<(), String> {
+        let (initial, actual) = (appearance(self.text)?, appearance(result)?);
+        let own_view = |actions: &[Action]| {
+            appearance(
+                &actions.iter().fold(self.text.to_owned(), |text, it| perform(&text, it).unwrap().text),
+            )
+        };
+        let views = self.users.iter().map(|it| own_view(it)).collect::<Result<Vec<_>, _>>()?;
+        // Turning something off and on again is a choice too.
+        let halfway =
+            self.users.iter().map(|it| own_view(&it[..it.len() / 2])).collect::<Result<Vec<_>, _>>()?;
+        let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
+        for key in keys {
+            let changers: Vec<_> = (0..views.len())
+                .filter(|it| [views[*it].get(key), halfway[*it].get(key)] != [initial.get(key); 2])
+                .collect();
+            let mut meant: Vec<_> = changers
+                .iter()
+                .filter(|it| !self.undoing.contains(it))
+                .map(|it| views[*it].get(key))
+                .collect();
+            // Indenting a numbered item writes its marker too, so that user may win.
+            let is_renumbered = key.1 == "block" && self.indents_numbered_item();
+            if meant.len() < changers.len().max(1) || is_renumbered {
+                meant.push(initial.get(key));
+            }
+            // A new word may take on the formatting that a colleague gave to its surroundings.
+            let inherits = key.0.starts_with('w') && !["exists", "column"].contains(&key.1);
+            let is_in_code =
+                FORMATS.contains(&key.1) && key.1 != "code" && actual.contains_key(&(key.0.clone(), "code"));
+            if !inherits && !is_in_code && !meant.contains(&actual.get(key)) {
+                return Err(format!("{key:?} is {:?}, not one of {meant:?}", actual.get(key)));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Describes how each word is rendered. Fails if markup shows or a word is repeated.
+fn appearance(text: &str) -> Result<Appearance, String> {
+    let (mut words, mut open, mut task) = (Appearance::new(), Vec::new(), None);
+    let (mut headers, mut column) = (BTreeMap::new(), 0);
+    for (event, range) in parse(text) {
+        match &event {
+            Event::Start(tag) => open.push((tag.clone(), range.start)),
+            Event::End(_) => drop(open.pop()),
+            _ => {}
+        }
+        match &event {
+            Event::Start(Tag::Table(_)) => headers.clear(),
+            Event::End(TagEnd::TableCell) => column += 1,
+            Event::End(TagEnd::TableHead | TagEnd::TableRow) => column = 0,
+            Event::Start(Tag::Item) => task = None,
+            Event::TaskListMarker(is_done) => task = Some(*is_done),
+            _ => {}
+        }
+        let (Event::Text(content) | Event::Code(content)) = &event else { continue };
+        for word in content.split_whitespace() {
+            let mut set = |name, value: String| words.insert((word.to_owned(), name), value);
+            if word.len() != 3
+                || !word.chars().all(char::is_alphanumeric)
+                || set("exists", String::new()).is_some()
+            {
+                return Err(format!("{word:?} shows"));
+            }
+            let is_code = matches!(event, Event::Code(_));
+            is_code.then(|| set("code", String::new()));
+            for (tag, start) in &open {
+                let starts_line = !text[*start..range.start].trim_start().contains('\n');
+                match tag {
+                    Tag::Strong => set("bold", String::new()),
+                    Tag::Emphasis => set("italic", String::new()),
+                    Tag::Strikethrough => set("strike", String::new()),
+                    Tag::Link { .. } => set("link", String::new()),
+                    Tag::Heading { level, .. } => set("block", level.to_string()),
+                    Tag::BlockQuote(_)
+                        if lines::Prefix::of(&text[lines::at(text, range.start)]).lead.contains('>') =>
+                    {
+                        set("block", "quote".into())
+                    }
+                    Tag::Item if starts_line => {
+                        let is_numbered = text[*start..].trim_start().starts_with(char::is_numeric);
+                        set("block", format!("item, numbered: {is_numbered}, done: {task:?}"))
+                    }
+                    Tag::Table(aligns) => {
+                        // New words start with `w`, so the original header sorts first.
+                        let name = headers.entry(column).or_insert_with(|| {
+                            let cell = text[range.start..].split(" |").next().unwrap().replace("https", "");
+                            cell.split(|it: char| !it.is_alphanumeric())
+                                .filter(|it| !it.is_empty())
+                                .min()
+                                .unwrap()
+                                .to_owned()
+                        });
+                        set("column", if name.starts_with('w') { "new".into() } else { name.clone() });
+                        (name == word).then(|| set("align", format!("{:?}", aligns[column]))).flatten()
+                    }
+                    _ => None,
+                };
+            }
+        }
+    }
+    Ok(words)
+}
+
+/// Picks a place for a command where it changes something and makes sense to its own user.
+fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Option<(Action, String)> {
+    let starts: Vec<_> = appearance(text)
+        .ok()?
+        .keys()
+        .filter(|it| it.1 == "exists")
+        .filter_map(|it| text.find(&it.0))
+        .collect();
+    let start = starts[random.below(starts.len() as u64) as usize];
+    let (end, line) = (start + 3, lines::at(text, start));
+    let action = match name {
+        "tick" => {
+            let at = line.start + text[line].find("] ")? - 1;
+            (at, at + 1, "", if &text[at..=at] == "x" { " " } else { "x" }.to_owned())
+        }
+        "type" if random.below(2) == 0 => (start, start, "", format!("{word} ")),
+        "type" => (end, end, "", format!(" {word}")),
+        _ if FORMATS.contains(&name) => (start, end, name, String::new()),
+        _ if tables::is_row(&text[line.clone()]) => (end, end, name, format!(" {word}")),
+        "enter" | "table" => (line.end, line.end, name, word.to_owned()),
+        _ => (end, end, name, String::new()),
+    };
+    let result = perform(text, &action)?.text;
+    appearance(&result).is_ok().then_some((action, result))
+}
+
+fn round(seed: u64, names: &[&'static str]) -> Round {
+    let (mut random, count) = (Rng::from_seed(seed), names.len() as u64);
+    let text = DOCUMENTS[(seed / count / count) as usize % DOCUMENTS.len()];
+    let mut plans = [vec![seed % count], vec![seed / count % count], Vec::new()];
+    let mode = random.below(4);
+    if mode == 0 {
+        plans.swap(1, 2);
+        plans[2].push(random.below(count));
+    }
+    let mut users = Vec::new();
+    for (user, plan) in plans.iter().enumerate() {
+        let (mut own, mut actions) = (text.to_owned(), Vec::new());
+        for (step, name) in plan.iter().enumerate() {
+            if let Some((action, result)) =
+                action(&own, names[*name as usize], &format!("w{user}{step}"), &mut random)
+            {
+                own = result;
+                actions.push(action);
+            }
+        }
+        users.push(actions);
+    }
+    let undoing = [&[0][..], &[1], &[0, 1], &[1, 0]][random.below(4) as usize];
+    let round = Round { text, users, undoing: Vec::new() };
+    // A known fault (docs/decisions/colliding-markup.md): undo can make a nested list start at 2.
+    if mode == 1 && !round.indents_numbered_item() {
+        Round { undoing: undoing.to_vec(), ..round }
+    } else {
+        round
+    }
+}
+
+/// Plays the rounds in both apps. Returns the common text of the users: in Rust, and in TypeScript.
+fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
+    let inputs = rounds.iter().map(|it| json!({ "text": it.text, "users": it.users, "undoing": it.undoing }));
+    let web: Vec<Vec<String>> =
+        serde_json::from_value(in_web_app("play", inputs.collect::<Value>())).unwrap();
+    let common = |round: &Round, mut texts: Vec<String>| {
+        texts.dedup();
+        assert_eq!(texts.len(), 1, "{round:?} diverges: {texts:?}");
+        texts.remove(0)
+    };
+    rounds.iter().zip(web).map(|(round, web)| [common(round, round.play()), common(round, web)]).collect()
+}
+
+#[test]
+fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
+    let at = |at, name, typed: &str| (at, at, name, typed.to_owned());
+    let over = |start, end, name, typed: &str| vec![(start, end, name, typed.to_owned())];
+    let (rounds, expected): (Vec<_>, Vec<_>) = [
+        ("- [ ] a", vec![over(3, 4, "", "x"); 3], "- [x] a"),
+        ("Title", vec![vec![at(0, "heading2", "")]; 3], "## Title"),
+        ("a b", vec![over(0, 1, "italic", ""); 3], "*a* b"),
+        ("a b", vec![over(0, 1, "strike", ""), over(0, 3, "strike", "")], "~~a b~~"),
+        ("**a b**", vec![over(2, 3, "bold", ""); 2], "a **b**"),
+        ("a\nb", vec![over(0, 3, "code", ""); 2], "```\na\nb\n```"),
+        ("- a\n- b", vec![vec![at(7, "tab", "")]; 3], "- a\n  - b"),
+        ("1. a\n2. b", vec![vec![at(4, "enter", "c")], vec![at(4, "enter", "d")]], "1. a\n2. c\n2. d\n2. b"),
+        (
+            "|a|b|\n|-|-|\n|c|d|\n|e|f|",
+            vec![vec![at(14, "", "at"), at(16, "tab", "")], vec![at(20, "", "agle"), at(24, "tab", "")]],
+            "|a|b|\n|-|-|\n|cat|d|\n|eagle|f|",
+        ),
+        ("a b c", vec![over(0, 3, "bold", ""), over(2, 5, "strike", "")], "**a ~~b~~** ~~c~~"),
+        ("a", vec![over(0, 1, "bold", ""), over(0, 1, "strike", "")], "**~~a~~**"),
+        (
+            "|a|b|\n|-|-|\n|-|-|",
+            vec![vec![at(1, "columnRight", "")], vec![at(15, "enter", "c")]],
+            "|a|  |b|\n|-| --- |-|\n|-|  |-|\n|  |  | c |",
+        ),
+        ("|a|b|c|\n|-|-|-|\n|d| |e|", vec![over(10, 11, "", ""), vec![]], "|a|b|c|\n|--|-|\n|d| |e|"),
+        (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
+        ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
+        ("## Intro", vec![vec![at(3, "", "1. ")], vec![]], "## 1. Intro"),
+        ("- [x] a", vec![vec![at(3, "", "x")], vec![]], "- [xx] a"),
+        ("*a*", vec![vec![at(3, "", "*"), at(0, "", "*")], vec![]], "**a**"),
+    ]
+    .into_iter()
+    .map(|(text, users, expected)| (Round { text, users, undoing: Vec::new() }, expected))
+    .unzip();
+    for (results, expected) in play_all(&rounds).into_iter().zip(expected) {
+        assert_eq!(results, [expected; 2]);
+    }
+}
+
+#[test]
+fn every_pair_of_commands_keeps_its_meaning() {
+    let names: Vec<_> = COMMANDS.iter().map(|(name, _)| *name).chain(["type", "tick"]).collect();
+    let seeds = 0..cases((names.len().pow(2) * DOCUMENTS.len()) as u64, 30_000);
+    let rounds: Vec<_> = seeds
+        .map(|seed| round(seed, &names))
+        .filter(|it| it.users.iter().filter(|it| !it.is_empty()).count() > 1)
+        .collect();
+    let mut failures = Vec::new();
+    for (round, results) in rounds.iter().zip(play_all(&rounds)) {
+        let check = |(app, result): (&str, &String)| {
+            Some(format!("{round:?} in {app}: {result:?}: {}\n", round.check(result).err()?))
+        };
+        failures.extend(["Rust", "TypeScript"].into_iter().zip(&results).find_map(check));
+    }
+    assert!(
+        failures.is_empty(),
+        "{} of {} rounds fail:\n{}",
+        failures.len(),
+        rounds.len(),
+        failures.concat()
+    );
+}
