@@ -50,6 +50,8 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
         }
         let (popover, editing) = (gtk::PopoverMenu::from_model(Some(&menu)), editing.clone());
         popover.set_parent(button);
+        // The tooltip would cover the menu.
+        popover.bind_property("visible", button, "has-tooltip").invert_boolean().build();
         popover.connect_closed(move |popover| {
             // The chosen action runs after this signal, and is found through the parent.
             let (popover, editing) = (popover.clone(), editing.clone());
