@@ -17,8 +17,8 @@ use shared::limits::{TOKEN_BYTES_MAX, TOKEN_SECRET_BYTES_MIN};
 use super::claims::{BadToken, Claims, RawClaims};
 use super::jwks::{Jwks, JwksSettings};
 use super::public_key::PublicKey;
+use super::settings::AuthSettings;
 use super::signature;
-use crate::config::AuthSettings;
 
 /// The audience of tokens that name one.
 pub const AUDIENCE: &str = "rustidocs";
