@@ -76,7 +76,7 @@ pub enum Refused {
     OnTheMove(u16),
     /// The slot was given to a node that can claim it at any time.
     #[error(
-        "Slot {0} has gone to node {1}, which can claim it at any time: CLUSTER SETSLOT {0} NODE {1}, said to it, has it do so"
+        "Slot {0} has gone to node {1}, which can claim it at any time. To finish the move, send it CLUSTER SETSLOT {0} NODE {1}"
     )]
     LetGo(u16, NodeId),
     /// The owner of the slot has not confirmed that none of its keys are left there.

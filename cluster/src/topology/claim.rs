@@ -42,7 +42,9 @@ impl Topology {
         for slot in slots.minus(member.slots()).iter() {
             // While this node imports a slot, only the node that moves it says who owns it. Until the move is
             // complete, the slot belongs to the old owner, or to the replica that is elected in its place.
-            if self.moves.importing.get(&slot).is_some_and(|from| self.shard_of(*from) != Some(shard)) {
+            // A slot without an owner takes any claim, or this node would report the cluster as down.
+            let source = self.moves.importing.get(&slot).filter(|_| self.owner(slot).is_some());
+            if source.is_some_and(|from| self.shard_of(*from) != Some(shard)) {
                 continue;
             }
             // The claimant has let go of the slot, but has not heard this node's claim yet.
@@ -173,6 +175,15 @@ mod tests {
         assert_eq!(topology.owner(slot).unwrap().id, id(3));
         assert_eq!(topology.moves.importing.get(&slot), Some(&id(3)));
         assert!(!topology.claim(id(2), Epoch(1), &slots(&[9])).changed, "the old owner comes back");
+    }
+
+    #[test]
+    fn importing_slot_without_an_owner_accepts_a_third_nodes_claim() {
+        let (mut topology, slot) = (three_nodes(), Slot::new(9).unwrap());
+        topology.moves.importing.insert(slot, id(2));
+        assert!(topology.owner(slot).is_none());
+        topology.claim(id(3), Epoch(4), &slots(&[9]));
+        assert_eq!(topology.owner(slot).map(|owner| owner.id), Some(id(3)));
     }
 
     #[test]

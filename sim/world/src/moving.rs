@@ -73,9 +73,19 @@ async fn end(world: &Rc<World>, key: &str) -> bool {
         world.count("moves taken up");
         return go(world, key, holder, || true).await;
     }
-    let mut stable = told(&world.machines[owner].name, &["CLUSTER", "SETSLOT", &slot, "STABLE"]).await;
+    let reply = ask(&world.machines[owner].name, &["CLUSTER", "SETSLOT", &slot, "STABLE"]).await;
+    let mut stable = matches!(reply, Some(Value::Simple(_)));
     for (number, _) in others {
-        stable &= told(&world.machines[number].name, &["CLUSTER", "SETSLOT", &slot, "STABLE"]).await;
+        let host = &world.machines[number].name;
+        // If the owner has already released the slot, its error names the node that must claim it.
+        if let Some(Value::Error(error)) = &reply
+            && let Some(id) = text(host, &["CLUSTER", "MYID"]).await
+            && error.detail().ends_with(&id)
+        {
+            told(host, &["CLUSTER", "SETSLOT", &slot, "NODE", &id]).await;
+            return false;
+        }
+        stable &= told(host, &["CLUSTER", "SETSLOT", &slot, "STABLE"]).await;
     }
     stable
 }

@@ -239,7 +239,11 @@ impl Engine {
     pub(crate) fn not_let_go(&self, slot: Slot) -> Result<(), Refused> {
         let moves = &self.topology.moves;
         match moves.migrating.get(&slot).filter(|_| moves.let_go.contains(&slot)) {
-            Some(to) => Err(Refused::LetGo(slot.number(), *to)),
+            Some(to) => {
+                // After a failover, only the target's successor can finish the move.
+                let primary = self.topology.member(*to).and_then(|to| self.topology.primary_of(to.shard));
+                Err(Refused::LetGo(slot.number(), primary.map_or(*to, |primary| primary.id)))
+            }
             None => Ok(()),
         }
     }
