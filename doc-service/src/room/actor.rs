@@ -262,6 +262,10 @@ impl Actor {
             if payloads.iter().any(is_edit) {
                 self.load().await?;
             }
+            // A step 1 announces a state with edits that are not in the log. The next save merges it.
+            if payloads.iter().any(|payload| matches!(Message::decode(payload), Ok(Message::SyncStep1(_)))) {
+                self.saving.ticker.changed(now);
+            }
             self.room.received(&payloads, now, out);
         }
         Ok(())

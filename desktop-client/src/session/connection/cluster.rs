@@ -242,6 +242,8 @@ impl ClusterLink {
             }
             Ok(Message::Awareness(update)) => FromServer::Presence(owned(update)),
             Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
+            // A service has saved a state with edits that are not in the log.
+            Ok(Message::SyncStep1(_)) => return self.read_again().await,
             // Other messages on a channel are no reason to leave it.
             Ok(_) | Err(_) => return Ok(()),
         };

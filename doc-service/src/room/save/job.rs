@@ -18,7 +18,7 @@ use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 use rustidocs_sheet::Workbook;
 use shared::limits::ROOM_BATCH_MESSAGES;
 use shared::names::DocumentId;
-use shared::protocol::StateVector;
+use shared::protocol::{Message, StateVector};
 use tokio::sync::{mpsc, oneshot};
 
 use super::changes::{self, Change};
@@ -220,7 +220,7 @@ impl Job {
         }
         let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
         let mut trimmed = self.catch_up(&stored, with_state).await?;
-        if (!with_state || self.history.is_some()) && self.ask(Ask::HasUnlogged).await? {
+        if self.ask(Ask::HasUnlogged).await? {
             self.doubts_log = true;
         }
         trimmed.has_unlogged = self.doubts_log;
@@ -243,6 +243,11 @@ impl Job {
                 let (keep, is_due) = history.keep(&self.id, &trimmed, self.position, &state.update);
                 commands.extend(keep);
                 is_upload_due = is_due;
+            }
+            if self.doubts_log {
+                // Asks the other subscribers to read this state.
+                let announcement = Message::SyncStep1(&state.known.encode()).encode();
+                commands.push(Command::new("SPUBLISH").key(self.id.channel()).arg(announcement));
             }
             let (writes, written) = self.state_commands(state).await?;
             commands.extend(writes);
@@ -290,9 +295,10 @@ impl Job {
         let covers = stored.covers().unwrap_or(LogId::START);
         // What is to be trimmed is read again. After a failover, new entries may have ids that were passed.
         let mut content = match (with_state, covers == self.covers) {
-            (false, _) => log.read_log_since(self.position).await?,
+            (false, true) => log.read_log_since(self.position).await?,
             (true, true) => log.read_log_since(covers).await?,
-            (true, false) => log.load().await?,
+            // Another service's state may contain edits that the log has lost or never had.
+            (_, false) => log.load().await?,
         };
         if with_state && content.position == covers {
             // The new state must have another header than the old one.

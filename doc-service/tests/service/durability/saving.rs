@@ -60,6 +60,19 @@ async fn letters_in_a_long_text_rewrite_its_state_only_when_the_log_lacks_one_or
 }
 
 #[tokio::test]
+async fn edit_missing_from_the_log_reaches_a_service_that_opened_the_document_later() {
+    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let mut ana = Ws::join(&stage.address(), "notes").await;
+    let edit = Message::Update(&typed(&new_doc(), "not logged")).encode();
+    spublish(&mut owner(&stage.cluster, "notes"), "notes", &edit);
+    ana.wait_text("not logged").await;
+    let second = service_on(&stage.cluster, &["--save-every", "20ms"]);
+    let mut ben = Ws::join(&second.address(), "notes").await;
+    stage.service.terminate();
+    ben.wait_text("not logged").await;
+}
+
+#[tokio::test]
 async fn a_list_that_is_something_else_leaves_no_document_unsaved() {
     let stage = Stage::ours();
     let key = shared::names::workspace_key(shared::names::DEFAULT_WORKSPACE);
