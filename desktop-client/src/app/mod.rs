@@ -395,7 +395,8 @@ impl App {
 
     fn news(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
-        let Batch { document, directory, found, created, notices } = session.take();
+        let Batch { document, directory, found, created, has_new_copy, notices } = session.take();
+        let has_new_rows = directory.is_some() || found.is_some();
         if let Some(news) = document {
             self.document_news(news);
         }
@@ -430,6 +431,9 @@ impl App {
             let open = self.open.as_ref().map(|open| &open.handle.document);
             self.window.sidebar.show_found(wanted, found.map(|found| found.entries), open);
             self.show_title();
+        }
+        if has_new_copy || has_new_rows {
+            self.mark_offline_documents();
         }
         if let Some((id, kind)) = created {
             self.open(id.clone(), kind, false, sender);
@@ -467,6 +471,9 @@ impl App {
             self.window.other_roots.show(list);
         }
         if let Some(status) = news.status {
+            if status.is_unavailable || open.status.is_unavailable {
+                self.window.show_availability(&status);
+            }
             self.window.show_status(&status);
             open.status = status;
         }

@@ -39,7 +39,13 @@ impl App {
     pub(super) fn show_kept_list(&self) {
         if !self.memory.list().is_empty() {
             self.window.sidebar.show(self.memory.list().to_vec(), None);
+            self.mark_offline_documents();
         }
+    }
+
+    /// Marks the listed documents that have a local copy.
+    pub(super) fn mark_offline_documents(&self) {
+        self.window.sidebar.mark_offline(|entry| self.memory.is_available_offline(entry));
     }
 
     /// Removes the list from the screen and from this computer.

@@ -28,6 +28,7 @@ use crate::ui::{empty, style};
 
 const EMPTY: &str = "empty";
 const CLOSED: &str = "closed";
+const UNAVAILABLE: &str = "unavailable";
 const PAGE: &str = "page";
 
 /// Narrowest width of the sidebar, pixels.
@@ -78,6 +79,7 @@ impl Window {
         stack.set_vexpand(true);
         stack.set_transition_type(gtk::StackTransitionType::Crossfade);
         stack.add_named(&empty::no_document(), Some(EMPTY));
+        stack.add_named(&empty::unavailable(), Some(UNAVAILABLE));
         stack.add_named(&closed, Some(CLOSED));
 
         let flap = adw::Flap::builder()
@@ -159,6 +161,15 @@ impl Window {
         self.enable("comments", can_share);
         self.show_undo(false, false);
         self.fold_sidebar();
+    }
+
+    /// Hides the page while its document is unavailable, and shows it when the document has arrived.
+    pub(super) fn show_availability(&self, status: &Status) {
+        // Keys that were typed meanwhile would overwrite content that the user has not seen.
+        self.give_back_keys();
+        self.stack.set_visible_child_name(if status.is_unavailable { UNAVAILABLE } else { PAGE });
+        self.enable("save-file", !status.is_unavailable);
+        self.enable("print", !status.is_unavailable);
     }
 
     pub(super) fn show_nothing(&self) {

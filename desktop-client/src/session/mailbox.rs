@@ -39,6 +39,8 @@ pub struct Batch {
     pub found: Option<(Wanted, Result<Listing, DirectoryError>)>,
     /// A document that the window must open: it was just created, or it has another kind than the open page.
     pub created: Option<(DocumentId, Kind)>,
+    /// True if a document has become available offline.
+    pub has_new_copy: bool,
     /// Messages for the person.
     pub notices: Vec<Notice>,
 }
@@ -50,8 +52,7 @@ pub struct DocumentNews {
     pub opening_id: OpeningId,
     /// Updates of others, in the order of their arrival.
     pub updates: Vec<Bytes>,
-    /// True when there is something to show: the local copy, the server's state, or the fact that neither is
-    /// available.
+    /// True when there is something to show: the local copy or the server's state.
     pub ready: bool,
     /// The other people in the document, if anything about them changed.
     pub peers: Option<Vec<Peer>>,

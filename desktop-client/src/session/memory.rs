@@ -46,6 +46,11 @@ impl Memory {
         &self.list
     }
 
+    /// Returns true if the document can be opened without a connection.
+    pub fn is_available_offline(&self, entry: &Entry) -> bool {
+        self.folder.has_copy(&entry.id, entry.kind)
+    }
+
     /// Keeps a new list.
     pub fn keep_list(&mut self, list: &[Entry]) {
         if self.list != list {

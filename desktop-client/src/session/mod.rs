@@ -13,7 +13,7 @@
 //! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
 //! - [`changes`]: notifications that the list, comments or live ranges have changed.
 //! - [`logins`]: the links with which the person has signed in. [`memory`]: the list and the last
-//!   document, for the next start.
+//!   document, for the next start. `prefetch`: downloads documents for offline use.
 //! - [`comments`]: threads, and the commands for them that wait on disk.
 //! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
 //! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
@@ -48,6 +48,7 @@ pub mod notice;
 pub mod outgoing;
 pub mod pending;
 pub mod person;
+mod prefetch;
 pub mod presence;
 pub mod replica;
 pub mod room;

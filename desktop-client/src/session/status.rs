@@ -34,6 +34,8 @@ pub struct Status {
     /// True if a file on this computer has the unsaved changes too. It is false only if the disk refuses
     /// them.
     pub kept: bool,
+    /// True if there is neither a connection nor a local copy, so that the document cannot be shown.
+    pub is_unavailable: bool,
     /// The person's right to the document.
     pub access: Access,
     /// The reason why the server refuses the connection, or is not trusted, as a sentence.
@@ -56,7 +58,16 @@ impl Default for Status {
     fn default() -> Status {
         let (connection, unsaved, progress) = Default::default();
         let (access, trouble) = (Access::of_everybody(), None);
-        Status { connection, unsaved, progress, refused: false, kept: true, access, trouble }
+        Status {
+            connection,
+            unsaved,
+            progress,
+            refused: false,
+            kept: true,
+            is_unavailable: false,
+            access,
+            trouble,
+        }
     }
 }
 
@@ -95,6 +106,9 @@ impl Status {
 
     /// The text of the banner. `None` if there is nothing to say.
     pub fn banner(&self) -> Option<String> {
+        if self.is_unavailable {
+            return self.trouble.clone();
+        }
         if !self.may_write() {
             return Some(match (&self.trouble, self.unsaved) {
                 (Some(why), 0) => why.clone(),

@@ -15,6 +15,7 @@ use super::directory::{Directory, DirectoryError, DirectoryRequest, Wanted};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpeningId};
 use super::notice::{NEEDS_CONNECTION, Notice};
+use super::prefetch::Prefetcher;
 use super::room::driver::{Driver, Opening, RoomCommand, RoomContext, random_client};
 use crate::i18n::tr;
 
@@ -57,6 +58,7 @@ pub(super) struct Worker {
     searching: Option<JoinHandle<()>>,
     /// False if the list has changed since it was requested, or if that request failed.
     is_list_current: Arc<AtomicBool>,
+    prefetcher: Arc<Prefetcher>,
 }
 
 impl Worker {
@@ -68,6 +70,7 @@ impl Worker {
             listing: None,
             searching: None,
             is_list_current: Arc::default(),
+            prefetcher: Arc::default(),
         }
     }
 
@@ -81,6 +84,9 @@ impl Worker {
         let mailbox = self.context.mailbox.clone();
         let waker = task::spawn(async move { mailbox.wake(window).await });
         self.deliver_leftovers();
+        // Without a service there are no stars and no recent documents.
+        let prefetch = matches!(*self.context.directory, Directory::Service(_))
+            .then(|| task::spawn(self.prefetcher.clone().run(self.context.clone())));
         let (changed, mut list_changes) = mpsc::channel(1);
         self.watch(Topic::List, changed);
         let mut list = interval(DIRECTORY_WAIT);
@@ -105,6 +111,7 @@ impl Worker {
             }
         }
         waker.abort();
+        prefetch.iter().for_each(JoinHandle::abort);
         self.shut_down().await;
     }
 
@@ -132,6 +139,7 @@ impl Worker {
     fn start(&mut self, opening: Opening) {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let (document, opening_id) = (opening.document.clone(), opening.id);
+        self.prefetcher.opened.lock().insert(document.clone());
         let task = task::spawn(Driver::new(opening, self.context.clone(), receiver).run());
         self.rooms.insert(document, OpenRoom { opening_id, commands, task });
     }
@@ -148,6 +156,7 @@ impl Worker {
             directory: directory.clone(),
             mailbox: mailbox.clone(),
             is_current: self.is_list_current.clone(),
+            prefetcher: self.prefetcher.clone(),
         }
     }
 
@@ -229,12 +238,16 @@ struct Lister {
     mailbox: Mailbox,
     /// Cleared after a failure, so that the read is retried.
     is_current: Arc<AtomicBool>,
+    prefetcher: Arc<Prefetcher>,
 }
 
 impl Lister {
     async fn list(&self, wanted: Wanted) {
         let listed = self.directory.list(&Wanted::default()).await;
         self.is_current.fetch_and(listed.is_ok(), Ordering::Relaxed);
+        if listed.is_ok() {
+            self.prefetcher.listed.notify_one();
+        }
         self.mailbox.post(|batch| batch.directory = Some(listed));
         self.search(wanted).await;
     }

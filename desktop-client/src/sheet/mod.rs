@@ -8,7 +8,7 @@
 //! - [`formula_bar`], [`cell_editor`]: show and edit the content of a cell. [`function_help`]: names and
 //!   arguments for its formula. `colors`: colours of its references.
 //! - [`tools`]: the toolbar. `strokes`: lines around cells.
-//! - [`replace_bar`]: replaces what the find bar finds.
+//! - [`replace_bar`]: replaces what the find bar finds. `conflict_bar`: lists conflicting edits.
 //! - `sort_dialog`, `filter_popover`, [`filter_bar`]: ask how to sort and filter, and tell what is shown.
 //! - [`chart_view`]: a chart over the grid. [`chart_dialog`]: changes one.
 //! - [`tabs`]: the sheets of the document. [`notice`]: tells that the person must wait.
@@ -19,6 +19,7 @@ pub mod cell_editor;
 pub mod chart_dialog;
 pub mod chart_view;
 mod colors;
+mod conflict_bar;
 pub mod filter_bar;
 mod filter_popover;
 pub mod formula_bar;

@@ -96,6 +96,7 @@ impl Component for SheetPage {
         let notice = Notice::opening();
         root.append(&notice.over(&cells));
         wait_soon(&sender);
+        root.append(parts.conflicts.widget());
         root.append(parts.filter.widget());
         root.append(parts.tabs.widget());
 

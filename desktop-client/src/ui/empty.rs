@@ -39,3 +39,15 @@ pub fn closed() -> adw::StatusPage {
         .vexpand(true)
         .build()
 }
+
+/// The page that replaces a document for which there is neither a connection nor a local copy.
+pub fn unavailable() -> adw::StatusPage {
+    adw::StatusPage::builder()
+        .icon_name("network-offline-symbolic")
+        .title(tr("Document Unavailable"))
+        .description(tr(
+            "This document is not stored on this computer. It will open as soon as it can be downloaded.",
+        ))
+        .vexpand(true)
+        .build()
+}

@@ -61,6 +61,7 @@ struct Row {
     row: gtk::ListBoxRow,
     time: gtk::Label,
     facts: gtk::Label,
+    offline: gtk::Image,
     more: gtk::MenuButton,
     entry: Entry,
     /// Its place in the answer to the search.
@@ -289,6 +290,11 @@ impl Sidebar {
         }
     }
 
+    /// Marks the documents that are available offline.
+    pub fn mark_offline(&self, is_available: impl Fn(&Entry) -> bool) {
+        self.rows.borrow().values().for_each(|row| row.offline.set_visible(is_available(&row.entry)));
+    }
+
     /// Marks the document that is open.
     pub fn select(&self, open: Option<&DocumentId>) {
         let row = open.and_then(|id| self.rows.borrow().get(id).map(|row| row.row.clone()));
@@ -442,6 +448,13 @@ fn row(entry: Entry) -> Row {
     lines.append(&label);
     let time = gtk::Label::builder().css_classes(["caption", "dim-label", "numeric"]).build();
     let below = gtk::Box::builder().spacing(8).build();
+    let offline: gtk::Image = named(tr("Available offline"));
+    offline.set_icon_name(Some("emblem-ok-symbolic"));
+    offline.set_tooltip_text(Some(tr("Available offline")));
+    offline.set_pixel_size(12);
+    offline.add_css_class("success");
+    offline.set_visible(false);
+    below.append(&offline);
     below.append(&time);
     below.append(&facts);
     lines.append(&below);
@@ -467,5 +480,5 @@ fn row(entry: Entry) -> Row {
         move |_, _, _, _| more.popup()
     ));
     row.add_controller(click);
-    described(Row { row, time, facts, more, entry, found: None })
+    described(Row { row, time, facts, offline, more, entry, found: None })
 }

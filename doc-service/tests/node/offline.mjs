@@ -78,7 +78,7 @@ await serve({
     await shows(ana, 'B2', '4')
   },
 
-  /** Meanwhile somebody has deleted the row of the cake, and inserted one at the top. Two tabs have the edits. */
+  /** Meanwhile somebody has filled B1, deleted the row of the cake, and inserted one at the top. Two tabs have the edits. */
   async comeBack () {
     const other = await context.newPage()
     await other.goto('d/costs')
@@ -87,10 +87,10 @@ await serve({
     await Promise.all([saved(ana), saved(other)])
     await shows(ana, 'B2', '3')
     const told = (await Promise.all([ana, other].map(page => page.locator('.missing li').allTextContents()))).flat()
-    assert.deepEqual(told.sort(), [
-      'Sheet1!A900: far – Somebody moved rows or columns meanwhile.',
-      'Sheet1!B2: 4 – Somebody deleted this cell meanwhile.'
-    ])
+    assert.deepEqual(told, ['Sheet1!A900: far – Somebody moved rows or columns meanwhile.'])
+    for (const page of [ana, other]) await page.getByText(/Ana entered “4”, and .+ deleted the row/).waitFor()
+    await other.getByRole('button', { name: 'Restore “newer”' }).click()
+    await shows(ana, 'B2', 'newer')
     await other.close()
     // Until the person has closed the banner, a later tab tells of them again, and sends nothing.
     await ana.reload()

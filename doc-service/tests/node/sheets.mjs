@@ -229,12 +229,15 @@ const requests = {
   /** An open formula stays with its cells too. */
   async followFormula () {
     await goTo(ben, 'J9')
-    await ben.keyboard.type('10\n20\n30\n=SUM(J9:J11')
+    await ben.keyboard.type('10\n20\n30\n=SUM(J9:J1')
     await bothShow('J11', '30')
     await cell(ana, 'A8').click({ button: 'right' })
     await ana.getByRole('menuitem', { name: 'Insert rows above' }).click()
-    await until('the formula has followed', async () => (await bar(ben).inputValue()) === '=SUM(J10:J12')
-    await ben.keyboard.type(')\n')
+    await bothShow('J12', '30')
+    // A reference does not change until it is complete.
+    await ben.keyboard.type('1)')
+    await until('the formula has followed', async () => (await bar(ben).inputValue()) === '=SUM(J10:J12)')
+    await ben.keyboard.press('Enter')
     await bothShow('J13', '60')
     await ben.keyboard.press('ArrowUp')
     for (let row = 0; row < 3; row++) await ben.keyboard.press('Shift+ArrowUp')

@@ -127,11 +127,21 @@ fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended(
     let mut ana = Yjs::run(&["offline.mjs", &stage.address(), member["token"].as_str().unwrap()]);
     ana.ask("visit", json!({}));
     ana.ask("workOffline", json!({}));
+    does("PUT /documents/costs/values/B1", json!({ "values": [["newer"]] }));
     let row = |what: &str, cell: &str| json!({ "do": what, "range": cell, "axis": "rows" });
     does("POST /documents/costs/edits", json!([row("delete", "A2"), row("insert", "A1")]));
     ana.ask("comeBack", json!({}));
     let csv = admin.tries("GET /documents/costs?format=csv", Value::Null).body;
-    assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["tea,3", "milk,"]);
+    assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["tea,newer", "milk,"]);
+    let listed = does("GET /documents/costs/conflicts", Value::Null);
+    let conflict = &listed["conflicts"][0];
+    assert_eq!(
+        json!([listed["total"], conflict["cell"], conflict["deleted"], conflict["lost"]]),
+        json!([1, "B3", "row", { "value": "4", "author": "Ana" }])
+    );
+    let resolve = json!([{ "do": "resolve_conflicts", "conflicts": [conflict["id"]], "keep": "lost" }]);
+    does("POST /documents/costs/edits", resolve);
+    assert_eq!(does("GET /documents/costs/values/A3:B3", Value::Null)["values"], json!([["cake", 4]]));
     assert_eq!(admin.tries("GET /documents/plan?format=text", Value::Null).body, "Not Monday");
     ana.ask("getNewVersion", json!({}));
     does(&format!("DELETE /members/{}", member["member"]["id"].as_str().unwrap()), Value::Null);

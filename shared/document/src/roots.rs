@@ -12,5 +12,9 @@ pub const NAMES: &str = "names";
 pub const NOTES: &str = "notes";
 /// Lists from which people choose the content of cells, in a sheet document.
 pub const VALIDATIONS: &str = "choices";
+/// Who entered which value, in a sheet document. Conflicts are derived from it.
+pub const CELL_WRITES: &str = "cellWrites";
+/// The conflicts that users have resolved, in a sheet document.
+pub const RESOLVED_CONFLICTS: &str = "resolvedConflicts";
 /// All root types of a sheet document. They are maps.
-pub const OF_SHEET: [&str; 4] = [SHEETS, NAMES, NOTES, VALIDATIONS];
+pub const OF_SHEET: [&str; 6] = [SHEETS, NAMES, NOTES, VALIDATIONS, CELL_WRITES, RESOLVED_CONFLICTS];

@@ -55,14 +55,21 @@ fn dispatch(
     document.set_input_context(user.context);
     document.set_own_filters(&user.own_filters);
     document.act_for(user.id);
+    document.set_writer(&user.name, user.seen.clone());
     // These do not depend on their sheet, which somebody may have deleted.
-    let is_anywhere = matches!(operation, Operation::Undo | Operation::Redo | Operation::AddSheet);
+    let is_anywhere = matches!(
+        operation,
+        Operation::Undo | Operation::Redo | Operation::AddSheet | Operation::ResolveConflicts { .. }
+    );
     let scope = Scope::new(document.workbook(), if is_anywhere { "" } else { &sheet })?;
     let sheet = scope.sheet.id().clone();
     let mut notices = Vec::new();
     let action = match operation {
         Operation::Undo => return Ok(document.undo().map_err(EditError::from)?.into()),
         Operation::Redo => return Ok(document.redo().map_err(EditError::from)?.into()),
+        Operation::ResolveConflicts { conflicts, keep } => {
+            return Ok(document.resolve_conflicts(&conflicts, keep)?.into());
+        }
         Operation::Table(operation) => return tables::apply(document, values, user, &sheet, operation),
         Operation::SetValues { range, values: rows, raw } => {
             let range = scope.range(&range)?;
@@ -114,6 +121,10 @@ fn dispatch(
             return Ok(outcome);
         }
         Operation::Type { at, text } => {
+            // A script gets an error, but a user may have typed this hours ago.
+            if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
+                return Ok(document.type_into_deleted(&sheet, key, &text)?.ok_or(Refusal::Gone)?.into());
+            }
             let at = scope.cell(&at)?;
             match values.fit(scope.workbook, &sheet, at, &text) {
                 Fit::Refused => return Err(Refusal::NotListed),

@@ -1,6 +1,7 @@
 //! All that a user can ask of the editor. As JSON, a command is one object, and `do` names its operation:
 //! `{"do": "type", "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
 
+use rustidocs_sheet::conflict::ConflictSide;
 use rustidocs_sheet::data::search::Query;
 use rustidocs_sheet::style::rules::Test;
 use rustidocs_sheet::{Axis, ChartKind, DataLayout, SheetChange, Stacking, Style, StyleChange, Workbook};
@@ -133,6 +134,8 @@ pub enum Operation {
     },
     /// Deletes the chart with this id.
     DeleteChart { chart: String },
+    /// Resolves the conflicts with these ids by keeping one of their sides.
+    ResolveConflicts { conflicts: Vec<String>, keep: ConflictSide },
     /// Takes back the user's own last command.
     Undo,
     /// Repeats the command that undo took back last.

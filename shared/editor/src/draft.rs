@@ -47,6 +47,14 @@ impl Draft {
         Some((text, marks))
     }
 
+    /// Returns true if the caret, in characters, is in a reference or at its end. `A1` may be on its way to
+    /// `A12`, so such a formula must stay in its old layout until the caret moves on.
+    pub fn is_in_reference(text: &str, caret: usize, workbook: &Workbook, home: &str) -> bool {
+        let caret: usize = text.chars().take(caret).map(char::len_utf8).sum();
+        let references = formula::references::marks(text, workbook, home);
+        references.iter().any(|reference| reference.text.start < caret && caret <= reference.text.end)
+    }
+
     /// Returns true if the formula names cells by their addresses.
     pub fn has_addresses(&self) -> bool {
         let is_reference = |piece: &_| matches!(piece, formula::stored::Piece::Reference(_));

@@ -116,6 +116,7 @@ impl Refusal {
             Refusal::Edit(EditError::NoSheet) | Refusal::Gone => "gone",
             Refusal::Edit(EditError::Moved) => "moved",
             Refusal::Edit(EditError::NoChart) => "no_chart",
+            Refusal::Edit(EditError::NoConflict) => "no_conflict",
             Refusal::Edit(EditError::Beyond) => "beyond",
             Refusal::Edit(EditError::Last) => "last",
             Refusal::Edit(EditError::Name) => "name",

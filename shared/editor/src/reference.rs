@@ -4,7 +4,7 @@
 //! there when the command is carried out.
 
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::{Axis, CellRange, EditError, Position, Selection, Sheet, Workbook};
+use rustidocs_sheet::{Axis, CellKey, CellRange, EditError, Position, Selection, Sheet, Workbook};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -116,6 +116,13 @@ impl<'w> Scope<'w> {
                 Ok(range.into())
             }
         }
+    }
+
+    /// Returns the key of a cell whose row or column was deleted.
+    pub(crate) fn deleted_cell(&self, cell: &CellRef) -> Option<CellKey> {
+        let CellRef::Indices([Index::Id(row), Index::Id(col)]) = cell else { return None };
+        let key = CellKey { row: self.sheet.rows().line(row)?, col: self.sheet.cols().line(col)? };
+        self.sheet.position(key).is_none().then_some(key)
     }
 
     pub(crate) fn range(&self, reference: &RangeRef) -> Result<CellRange, Refusal> {

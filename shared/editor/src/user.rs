@@ -2,6 +2,7 @@
 
 use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_document::people::Role;
+use rustidocs_sheet::conflict::Seen;
 use rustidocs_sheet::{AuthorId, CellKey, InputContext, OwnFilters, Position, Selection, Sheet, SheetId};
 
 use crate::bounds::Bounds;
@@ -11,8 +12,10 @@ use crate::bounds::Bounds;
 pub struct User {
     /// Owner of an undo stack. Users of one replica must have different ones.
     pub id: AuthorId,
-    /// The name under which notes are written.
+    /// The name under which notes and values are written.
     pub name: String,
+    /// What the user had seen when they began the command. `None` for the current document.
+    pub seen: Option<Seen>,
     /// Readers can only copy, and filter for themselves.
     pub role: Role,
     /// The way in which the user writes numbers and dates.
@@ -44,6 +47,7 @@ impl User {
         User {
             id: AuthorId::default(),
             name: name.to_owned(),
+            seen: None,
             role: Role::Write,
             context: InputContext::default(),
             bounds: Bounds::Alone,

@@ -23,8 +23,8 @@
 //! the whole sheet.
 //!
 //! The root `names` maps names to formulas. Formulas refer to ids, see [`crate::formula`]. Each cell is one
-//! register in which the last write wins. The values of formulas are computed by every peer and are never
-//! sent.
+//! register in which the last write wins, and [`conflict`] preserves the values that lose. The values of
+//! formulas are computed by every peer and are never sent.
 //!
 //! # Examples
 //!
@@ -47,6 +47,7 @@
 //!
 //! - [`document`]: [`SheetDocument`], which keeps a [`workbook`] in step with the Yjs document.
 //! - [`action`]: user actions. `edit`: the edits that implement them.
+//! - [`conflict`]: values that concurrent edits replaced or deleted.
 //! - [`grid`]: cells, rows and columns. [`properties`]: settings of a whole sheet.
 //! - [`entry`]: parses typed text. [`formula`]: formulas as typed (`A1`) and as stored (ids).
 //! - [`style`]: cell styles and conditional formats. [`mod@format`], [`locale`]: number and date formats.
@@ -56,6 +57,7 @@
 
 pub mod action;
 pub mod chart;
+pub mod conflict;
 pub mod data;
 pub mod document;
 mod edit;

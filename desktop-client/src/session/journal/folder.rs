@@ -124,6 +124,16 @@ impl Folder {
         fs::read(self.copy_path(document, kind)).ok()
     }
 
+    /// Returns true if the document is available offline.
+    pub fn has_copy(&self, document: &DocumentId, kind: Kind) -> bool {
+        fs::metadata(self.copy_path(document, kind)).is_ok()
+    }
+
+    /// The file with the modification time that a document had at its last background download.
+    pub(in crate::session) fn downloaded_path(&self, document: &DocumentId) -> PathBuf {
+        self.of(document).join("downloaded")
+    }
+
     /// Replaces the local copy of a document. It is not fsynced: a lost copy only makes the next start
     /// slower.
     ///

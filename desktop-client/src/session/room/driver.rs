@@ -83,6 +83,21 @@ pub struct RoomContext {
     pub started: Instant,
 }
 
+impl RoomContext {
+    /// Replaces the local copy of a document. Returns false, and logs why, if that fails.
+    pub(in crate::session) fn store_copy(&self, document: &DocumentId, kind: Kind, state: &[u8]) -> bool {
+        let is_new = !self.folder.has_copy(document, kind);
+        if let Err(error) = self.folder.write_copy(document, kind, state) {
+            tracing::warn!(%error, "failed to store a local copy of the document");
+            return false;
+        }
+        if is_new {
+            self.mailbox.post(|batch| batch.has_new_copy = true);
+        }
+        true
+    }
+}
+
 type Attempt = Pin<Box<dyn Future<Output = Result<Connection, ConnectionError>> + Send>>;
 
 /// The driver of one room.
@@ -278,6 +293,8 @@ impl Driver {
             match message {
                 FromServer::Deleted => self.deleted(),
                 FromServer::Refused(ref why) => self.change_refused(why),
+                // The document is available offline from its first download on.
+                FromServer::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
                 FromServer::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
                 }
@@ -395,11 +412,8 @@ impl Driver {
     }
 
     fn write_copy(&self) {
-        if let Some(state) = self.room.state()
-            && let Err(error) =
-                self.context.folder.write_copy(&self.opening.document, self.opening.kind, &state)
-        {
-            tracing::warn!(%error, "no copy of the document can be kept");
+        if let Some(state) = self.room.state() {
+            self.context.store_copy(&self.opening.document, self.opening.kind, &state);
         }
     }
 

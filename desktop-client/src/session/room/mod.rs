@@ -204,7 +204,6 @@ impl Room {
     pub fn link_down(&mut self, now_ms: u64) {
         self.connected = None;
         self.connection = Connection::Offline;
-        self.ready = true;
         self.presence.lost(now_ms);
     }
 
@@ -333,6 +332,7 @@ impl Room {
             progress: self.saving.progress(!self.pending.is_empty(), now_ms),
             refused: self.refused,
             kept: self.kept,
+            is_unavailable: !self.ready && self.connection == Connection::Offline,
             access: self.access.clone(),
             trouble: self.trouble.clone(),
         }
@@ -343,9 +343,9 @@ impl Room {
         self.saving.changes_at_ms(!self.pending.is_empty(), now_ms)
     }
 
-    /// The whole document, for the copy on this computer; `None` if it cannot be encoded.
+    /// The whole document, for the copy on this computer; `None` if it is incomplete or broken.
     pub fn state(&self) -> Option<Vec<u8>> {
-        self.document.snapshot().ok()
+        self.ready.then(|| self.document.snapshot().ok())?
     }
 
     fn foreign_update(&mut self, update: Bytes) {

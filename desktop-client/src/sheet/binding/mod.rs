@@ -20,9 +20,11 @@ use rustidocs_calc::view::clipboard::Copied;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_editor::Operation;
 use rustidocs_editor::comments::CellAnchor;
+use rustidocs_sheet::conflict::Seen;
 use rustidocs_sheet::{CellKey, Change, OwnFilters, Sheet, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
+use super::conflict_bar::ConflictBar;
 use super::filter_bar::FilterBar;
 use super::formula_bar::FormulaBar;
 use super::function_help::FunctionHelp;
@@ -79,6 +81,7 @@ pub(super) struct Parts {
     pub(super) tools: Toolbar,
     pub(super) help: FunctionHelp,
     pub(super) filter: FilterBar,
+    pub(super) conflicts: ConflictBar,
     /// The text in the formula bar and in the cell editor.
     pub(super) text: gtk::EntryBuffer,
 }
@@ -97,6 +100,7 @@ impl Parts {
             tools: Toolbar::new(),
             help: FunctionHelp::default(),
             filter: FilterBar::new(),
+            conflicts: ConflictBar::new(),
             text,
         }
     }
@@ -121,6 +125,10 @@ pub(super) struct Binding {
     target: RefCell<Option<(SheetId, CellKey)>>,
     /// The content that the person got to edit. `None` after the person typed over it.
     offered: RefCell<Option<String>>,
+    /// What the user had seen before the cell editor covered the cell.
+    seen: RefCell<Option<Seen>>,
+    /// The workbook whose addresses the open formula uses, if that is not the current one.
+    formula_layout: RefCell<Option<Workbook>>,
     pointed: RefCell<Option<Pointed>>,
     peers: RefCell<Vec<Peer>>,
     /// The cells of open threads, with the ids of these.
@@ -164,6 +172,8 @@ impl Binding {
             filled: RefCell::default(),
             target: RefCell::default(),
             offered: RefCell::default(),
+            seen: RefCell::default(),
+            formula_layout: RefCell::default(),
             pointed: RefCell::default(),
             peers: RefCell::default(),
             commented: RefCell::default(),
@@ -241,6 +251,7 @@ impl Binding {
         self.parts.tools.widget().set_sensitive(editable);
         self.show_target();
         self.show_choosable();
+        self.parts.conflicts.set_editable(editable);
     }
 
     /// Hands over the edits that the session was too busy to take.

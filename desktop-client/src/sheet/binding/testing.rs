@@ -136,6 +136,20 @@ impl Fixture {
         self.binding.point(range(from, to))
     }
 
+    /// Clicks a button of the only conflict.
+    pub(super) fn resolves(&self, label: &str) {
+        let bar = self.binding.parts.conflicts.widget();
+        assert!(bar.get_visible());
+        let mut widgets: Vec<gtk::Widget> = vec![bar.clone().upcast()];
+        while let Some(widget) = widgets.pop() {
+            match widget.downcast_ref::<gtk::Button>() {
+                Some(button) if button.label().as_deref() == Some(label) => button.emit_clicked(),
+                _ => widgets.extend(std::iter::successors(widget.first_child(), gtk::Widget::next_sibling)),
+            }
+        }
+        assert!(!bar.get_visible(), "{label} did not resolve the conflict");
+    }
+
     /// Ana ends the edit of a cell.
     pub(super) fn ends(&self, outcome: Outcome) {
         self.binding.typed(outcome);

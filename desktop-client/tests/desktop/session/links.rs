@@ -67,7 +67,6 @@ fn an_https_link_needs_a_trusted_certificate_authority() {
     Client::open(&backend, "Ben", &[&link]).wait_text("encrypted");
     Client::open(&backend, "Carla", &[&encrypted]).wait_banner(&format!(
         "localhost:{port} is not trusted: its certificate is signed by an authority that this computer does \
-         not know. If it is yours, start with --tls-ca-cert FILE. Your edits are kept, and merge when there \
-         is a connection."
+         not know. If it is yours, start with --tls-ca-cert FILE."
     ));
 }

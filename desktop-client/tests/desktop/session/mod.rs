@@ -34,6 +34,7 @@ pub(crate) struct Client {
 #[derive(Debug, Default)]
 struct Reported {
     status: Status,
+    is_ready: bool,
     peers: Vec<String>,
     titles: Vec<String>,
     notices: Vec<String>,
@@ -155,6 +156,7 @@ impl Client {
         let Some(news) = batch.document.filter(|news| news.opening_id == self.handle.opening_id) else {
             return;
         };
+        reported.is_ready |= news.ready;
         if let Some(status) = news.status {
             reported.status = status;
         }

@@ -1,5 +1,7 @@
 //! Editing while the service is unavailable.
 
+use desktop_client::session::Server;
+use desktop_client::session::journal::Folder;
 use rustidocs_document::Kind;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, Change};
@@ -73,7 +75,8 @@ fn text_typed_offline_stays_out_of_a_spreadsheet_with_the_same_id() {
     assert!(created.starts_with("HTTP/1.1 201"), "{created}");
     backend.service.kill();
     let mut ana = Client::text(&backend, "Ana", "R&D");
-    ana.wait_banner(OFFLINE);
+    // Earlier versions let the user type here, and their journals may still exist.
+    ana.wait_label("Offline");
     ana.insert(0, "words");
     ana.wait_label("5 changes not saved");
     backend.service.start();
@@ -115,6 +118,40 @@ fn cells_filled_offline_merge_after_a_restart() {
     let winner = ana.cell("C1");
     assert_eq!(ben.cell("C1"), winner);
     assert!(winner == "ana" || winner == "ben", "{winner}");
+    let conflicts = ana.spreadsheet.conflicts(&Default::default());
+    assert_eq!(conflicts, ben.spreadsheet.conflicts(&Default::default()));
+    assert_eq!(conflicts.conflicts[0].lost.value, if winner == "ana" { "ben" } else { "ana" });
+}
+
+#[test]
+fn starred_and_recent_documents_open_offline_and_others_are_unavailable() {
+    let mut backend = Backend::new();
+    let request = |method, path: &str, body: &str| {
+        let response = backend.service.request(method, path, body).unwrap();
+        assert!(response.starts_with("HTTP/1.1 2"), "{response}");
+    };
+    for id in ["starred", "recent", "other"] {
+        request("POST", "/documents", &format!(r#"{{"id":"{id}","kind":"sheet"}}"#));
+        request("PUT", &format!("/documents/{id}/values/A1"), r#"{"values":[["data"]]}"#);
+    }
+    request("PUT", "/stars/starred", "");
+    request("PUT", "/recent/recent", "");
+    let server: Server = backend.url().parse().unwrap();
+    let folder = Folder::new(&backend.folder().join("state-Ana"), &server.to_string());
+    Client::text(&backend, "Ana", "notes").wait_for("the downloads", |_| {
+        ["starred", "recent"].iter().all(|id| folder.has_copy(&id.parse().unwrap(), Kind::Sheet))
+    });
+    backend.service.kill();
+    for id in ["starred", "recent"] {
+        Client::sheet(&backend, "Ana", id).wait_cell("A1", "data");
+    }
+
+    let mut ana = Client::sheet(&backend, "Ana", "other");
+    ana.wait_for("the document to be unavailable", |ana| ana.reported.status.is_unavailable);
+    assert_eq!((ana.reported.is_ready, ana.reported.status.banner()), (false, None));
+    backend.service.start();
+    ana.wait_for("the document", |ana| ana.reported.is_ready && !ana.reported.status.is_unavailable);
+    assert_eq!(ana.cell("A1"), "data");
 }
 
 #[test]

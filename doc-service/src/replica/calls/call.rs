@@ -70,6 +70,8 @@ pub enum Read {
     Values(String, Rendering),
     /// The same as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
+    /// The unresolved conflicts.
+    Conflicts,
     /// The list of the charts. Their addresses have this id of the document.
     Charts(String),
     /// The picture of the chart with this id, as a text of JSON with SVG. True for a dark one.

@@ -9,6 +9,7 @@ use rustidocs_editor::text::check_plain;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::task;
+use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::{Cell, InputContext, Workbook};
 use serde_json::{Value, json};
 use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
@@ -143,6 +144,12 @@ fn capture(content: &mut Content, context: InputContext, read: Read) -> Result<C
     }
     let state = match (content, &read) {
         (Content::Text(text), _) => return read_text(text, read),
+        (Content::Sheet(session), Read::Conflicts) => {
+            return Ok(Captured::Done(
+                Body::Json(json!(session.document().conflicts(&context.locale))),
+                None,
+            ));
+        }
         // These need no values, so they do not start the evaluator.
         (Content::Sheet(session), Read::Charts(_) | Read::Anchor(_) | Read::Places(_)) => {
             session.document().workbook().for_reader(context).into()
@@ -173,6 +180,8 @@ fn export_encoded(
 fn read_text(text: &TextDocument, read: Read) -> Result<Captured, Problem> {
     let json = match read {
         Read::Anchor(quote) => json!(anchors::of_words(text, &quote)?),
+        // Concurrent edits of a text keep each other's characters.
+        Read::Conflicts => json!(Conflicts::default()),
         Read::Places(all) => json!(anchors::in_text(text, &all)),
         Read::Content(formats, _) => {
             let body = export_text(text.document(), choose_format(Kind::Text, &formats, None)?)?;
@@ -223,6 +232,7 @@ fn read_workbook(state: &WorkbookState, read: Read) -> Result<Body, Problem> {
             let (rows, is_cut) = excerpts::rows(sheet, &values, range);
             json!(Excerpt { range: name(sheet, range), rows, is_cut })
         }
+        Read::Conflicts => return Err(Problem::damaged("a captured workbook has no list of conflicts")),
         Read::Charts(id) => json!(excerpts::charts(workbook, &id)),
         Read::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
         Read::Anchor(address) => json!(anchors::of_cell(workbook, &address)?),

@@ -114,6 +114,9 @@ impl Scratch {
     ) -> Result<(Value, PendingEdit), Problem> {
         let mut pending =
             PendingEdit { updates: Vec::new(), bytes: 0, begun_at: Instant::now(), cursor: None };
+        if let Scratch::Workbook(workbook) = self {
+            workbook.document.set_writer(&user.name, None);
+        }
         let answer = match (write, &mut *self) {
             (Write::Content(format, _, Some(_)), _) if !format.is_single_sheet() => {
                 return Err(Problem::invalid("only CSV and TSV take the name of a sheet"));

@@ -6,6 +6,7 @@ use std::ops::Range;
 use rustidocs_document::people::Author;
 use rustidocs_editor::User;
 use rustidocs_runtime::time::Instant;
+use rustidocs_sheet::conflict::Seen;
 use rustidocs_sheet::{CellRange, Position, Sheet, SheetId};
 use shared::limits::{SHEET_NOTES_MAX, SHEET_SHOWN_CHARS_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEW_LINES_MAX};
 use shared::protocol::state_vector::ClientId;
@@ -46,6 +47,8 @@ pub struct SheetClient {
     pub(super) told: Option<Progress>,
     /// The layout that the browser knows.
     pub(super) told_layout: Option<u64>,
+    /// The token that the browser sends with its commands.
+    pub(super) sent_seen: Option<Seen>,
     /// End of the pause after a message that took long.
     pub(super) rests_until: Option<Instant>,
 }
@@ -79,6 +82,7 @@ pub(super) struct Stale {
     /// True if the conditional formats are outdated.
     pub(super) rules: bool,
     pub(super) charts: bool,
+    pub(super) conflicts: bool,
     pub(super) search: Option<Search>,
     pub(super) select: Option<[[usize; 2]; 2]>,
     pub(super) replaced: Option<[usize; 2]>,
@@ -177,7 +181,7 @@ impl SheetClient {
         awareness_id: ClientId,
         sheet: SheetId,
     ) -> SheetClient {
-        let mut stale = Stale { tabs: true, ..Stale::default() };
+        let mut stale = Stale { tabs: true, conflicts: true, ..Stale::default() };
         stale.all();
         SheetClient {
             view_outbox,
@@ -193,6 +197,7 @@ impl SheetClient {
             unsaved: VecDeque::new(),
             told: None,
             told_layout: None,
+            sent_seen: None,
             rests_until: None,
         }
     }

@@ -28,7 +28,8 @@
 //! names it. The page has both as TypeScript in `web/src/sheet/protocol.ts`, which a test keeps up to date.
 //!
 //! A command has a number `n`, which grows. The service answers with `done` and `saved`. A command with a
-//! formula has the `layout_id` that the page showed when the formula was written.
+//! formula has the `layout_id` that the page showed when the formula was written. With the token `seen`,
+//! newer values that the command replaces or deletes become [conflicts](rustidocs_sheet::conflict).
 //!
 //! Messages are carried out in their order. Copying, sorting and filtering wait until the formulas are
 //! computed.

@@ -2,6 +2,7 @@
 
 use rustidocs_editor::{Command, Index, RangeRef, Refusal};
 use rustidocs_sheet::EditError;
+use rustidocs_sheet::conflict::Seen;
 use rustidocs_sheet::data::search::Query;
 use rustidocs_sheet::grid::selection::Direction;
 use serde::Deserialize;
@@ -13,6 +14,8 @@ pub struct Numbered {
     pub n: u64,
     /// The layout in which the person wrote the addresses of a formula. `None` for the current one.
     pub layout_id: Option<u64>,
+    /// What the user had seen when they began the command. `None` for the current document.
+    pub seen: Option<Seen>,
     /// The message.
     pub request: Request,
 }
@@ -139,18 +142,19 @@ impl Numbered {
             #[serde(default)]
             n: u64,
             layout_id: Option<u64>,
+            seen: Option<Seen>,
             #[serde(flatten)]
             request: ViewRequest,
         }
         let bad = |error: serde_json::Error| RequestError::Bad(error.to_string());
-        let Envelope { n, layout_id, request } = serde_json::from_str(text).map_err(bad)?;
+        let Envelope { n, layout_id, seen, request } = serde_json::from_str(text).map_err(bad)?;
         let request = match request {
             ViewRequest::Other | ViewRequest::Table(TableQuery::Other) => {
                 Request::Command(serde_json::from_str(text).map_err(bad)?)
             }
             view => Request::View(view),
         };
-        Ok(Numbered { n, layout_id, request })
+        Ok(Numbered { n, layout_id, seen, request })
     }
 }
 

@@ -7,6 +7,7 @@ use rustidocs_calc::view::tools::Tools;
 use rustidocs_calc::view::validation::Offer;
 use rustidocs_editor::User;
 use rustidocs_editor::user::SelectedCells;
+use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::data::notes;
 use rustidocs_sheet::format::choices::Choice;
 use rustidocs_sheet::style::rules::{StoredRule, Test};
@@ -104,6 +105,12 @@ pub struct ViewUpdate {
     /// Id of the layout, after rows, columns or sheets have moved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub layout_id: Option<u64>,
+    /// The unresolved conflicts of all sheets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub conflicts: Option<Conflicts>,
+    /// An opaque token for the values that the browser has now. Commands send it back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seen: Option<String>,
     /// The answer to `draft`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub draft: Option<FollowedDraft>,

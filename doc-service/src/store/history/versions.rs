@@ -14,6 +14,7 @@ use rustidocs_document::update::walk::BlockKind;
 use rustidocs_document::update::{Block, Bounds, Update};
 use rustidocs_runtime::client::document::{LogEntry, LogId};
 use rustidocs_runtime::task;
+use rustidocs_sheet::conflict::removes_many_cells;
 use rustidocs_sheet::grid::sort_log::SORT;
 use serde::{Deserialize, Serialize};
 use shared::limits::{PIECE_BYTES, VERSION_AUTHORS_MAX, VERSIONS_THINNED_DAYS};
@@ -30,9 +31,8 @@ const PERIOD_MS: u64 = 15 * 60_000;
 /// Longest time between two entries that are parts of one action, milliseconds.
 const ACTION_MS: u64 = 5_000;
 
-/// Fewest letters, and fewest cells, whose deletion is a large one.
+/// The minimum number of characters in a large deletion.
 const LARGE_LETTERS: u64 = 20;
-const LARGE_CELLS: u64 = 3;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
@@ -135,14 +135,13 @@ impl Step {
     /// Returns `None` for an entry that changes nothing.
     fn of(kind: Kind, LogEntry { id, update: bytes, author }: &LogEntry) -> Option<Step> {
         let update = Update::walk(bytes, Bounds::DOCUMENT).ok()?;
-        // A letter counts as one deletion, and so does a cell.
         let deleted: u64 = update.deletes.iter().map(|delete| u64::from(delete.len)).sum();
         let impact = if update.blocks.is_empty() && deleted == 0 {
             let Marker { version, label, .. } = serde_json::from_slice(author).ok()?;
             Impact::Marker(version?, label)
         } else if match kind {
             Kind::Text => deleted >= LARGE_LETTERS,
-            Kind::Sheet => deleted >= LARGE_CELLS || update.blocks.iter().any(hides_or_sorts),
+            Kind::Sheet => removes_many_cells(&update) || update.blocks.iter().any(hides_or_sorts),
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
         } else {
@@ -330,6 +329,10 @@ mod tests {
             sheet.sort_rows(FIRST_SHEET, column, &[3, 2, 1, 0]),
             sheet.type_into(FIRST_SHEET, at(0, 0), "one cell"),
             sheet.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1),
+            sheet.type_into(FIRST_SHEET, at(0, 0), "replaced"),
+            sheet.clear(FIRST_SHEET, CellRange::between(at(0, 0), at(1, 0))),
+            sheet.type_all(FIRST_SHEET, &[0, 1, 2].map(|row| (at(row, 1), "new"))),
+            sheet.clear(FIRST_SHEET, CellRange::between(at(0, 1), at(2, 1))),
         ];
         let entries = edits
             .into_iter()
@@ -338,6 +341,6 @@ mod tests {
         let times: Vec<u64> =
             versions(Kind::Sheet, entries.collect(), 9).into_iter().map(|(time, ..)| time).collect();
         // The first mark of a sort changes no cell, and belongs to the version before it.
-        assert_eq!(times, [2, 3, 4]);
+        assert_eq!(times, [2, 3, 4, 7, 8]);
     }
 }

@@ -8,6 +8,7 @@ export type AnyCommand = Command | TextCommand
 export type AuditEntry = { action: Action, by: Author, detail: string, document?: string | null, from: string, id?: string, time: number }
 export type AuditList = { entries: Array<AuditEntry>, more: boolean }
 export type Author = { id?: string | null, link?: string | null, name?: string | null }
+export type AuthoredValue = { author: string, value: string }
 export type Axis = "rows" | "cols"
 export type Binary = string
 export type Border = { c?: string | null, k?: BorderLine }
@@ -39,8 +40,12 @@ export type CommentAnchor = { text: TextAnchor }
 export type CommentCommand = (CommentAction) & ({ id?: string | null, name?: string | null })
 export type CommentPlace = { at: number, changed: boolean, length: number }
   | { cell: string }
+export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, sheet: string }
+export type ConflictSide = "current" | "lost"
+export type Conflicts = { conflicts: Array<Conflict>, total: number }
 export type Contributor = { author: Author, color: string }
 export type DataLayout = { header_col?: boolean, header_row?: boolean, series_in_rows?: boolean }
+export type DeletedPart = "row" | "column" | "sheet"
 export type Delta = { retain: number }
   | { insert: string }
   | { delete: number }
@@ -111,6 +116,7 @@ export type Operation = { at: CellRef, do: "type", text: string }
   | { at: CellRef, do: "freeze_panes" }
   | { do: "print" }
   | { do: "insert_chart", more?: Array<RangeRef>, range: RangeRef } | (ChartUpdate) & ({ chart: string }) & ({ do: "change_chart" }) | { chart: string, do: "delete_chart" }
+  | { conflicts: Array<string>, do: "resolve_conflicts", keep: ConflictSide }
   | { do: "undo" }
   | { do: "redo" }
   | { cut?: boolean, do: "copy", range: RangeRef }

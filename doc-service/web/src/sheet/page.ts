@@ -13,6 +13,7 @@ import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { Notice } from '../ui/notice'
 import { heldText, inTurn } from '../ui/type-ahead'
 import { Charts, darkness } from './data/charts'
+import { ConflictBar } from './data/conflicts'
 import { nameBox } from './data/name-box'
 import { openRules } from './data/rules'
 import { Tables } from './data/tables'
@@ -116,6 +117,13 @@ export class SheetPage {
     },
   })
 
+  private readonly conflicts = new ConflictBar({
+    go: name => this.inGrid(() => this.ask({ do: 'go', name })),
+    resolve: (conflicts, keep) => this.inGrid(() => this.act({ do: 'resolve_conflicts', conflicts, keep })),
+  })
+
+  /** The service's token for the values that the page shows. */
+  private seen: string | undefined
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
   private canWrite = false
@@ -138,6 +146,7 @@ export class SheetPage {
       ended: (target, step, key) => this.ended(target, step, key),
       needsContent: () => this.withContent(),
       resized: () => this.placeEditor(),
+      caretMoved: () => this.connection.isOpen && this.followEditor({ layout_id: this.model.layout }),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
     })
     this.editor.help.names = () => this.model.names
@@ -188,6 +197,7 @@ export class SheetPage {
       bar,
       this.tools.element,
       this.grid.element,
+      this.conflicts.element,
       this.tables.bar,
       this.tabs.element,
       this.notice.element,
@@ -291,6 +301,8 @@ export class SheetPage {
     const [active] = selected
     this.model.take(update)
     this.copy.take(update)
+    this.seen = update.seen ?? this.seen
+    this.conflicts.show(update.conflicts, update.write)
     // After the person's own command, the selection stays in its place.
     if (update.layout_id !== undefined && update.view?.sheet === before.sheet && !this.answers.isWaiting) {
       const followed = this.model.followed(selected)
@@ -382,7 +394,7 @@ export class SheetPage {
       selection: { active },
     } = model
     this.editor.show(
-      { sheet, cell: model.known?.cell ?? model.name(active), at: active, layout: model.layout },
+      { sheet, cell: model.known?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.seen },
       model.typed(this.connection.unanswered),
     )
     if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
@@ -448,7 +460,7 @@ export class SheetPage {
 
   private act(command: Command): boolean {
     if (!this.canWrite) return false
-    const isTaken = this.connection.act(command)
+    const isTaken = this.connection.act({ seen: this.seen, ...command })
     if (!isTaken) this.say(messages.grid.notOffline)
     else if (isMoving(command)) this.answers.wait()
     this.showContent()
@@ -543,7 +555,9 @@ export class SheetPage {
   }
 
   private enter(target: Target, text: string): void {
-    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout }
+    // Offline, a cell outside the downloaded part looks empty whatever it contains.
+    const seen = !this.connection.isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
+    const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
     if (!this.act(command)) return
     this.entered.set(this.connection.last, { target, text })
     this.showTyped(command)
@@ -668,16 +682,7 @@ export class SheetPage {
         this.act({ do: 'resize', sheet: this.model.view.sheet, range: this.model.range(), axis: 'cols', pixels })
       },
     })
-    // The keys that follow are for the cells, and not for the button of the menu.
-    const onCells = (item: MenuItem): MenuItem => ({
-      ...item,
-      run: () =>
-        inTurn(() => {
-          this.editor.enter()
-          this.focus()
-          item.run()
-        }),
-    })
+    const onCells = (item: MenuItem): MenuItem => ({ ...item, run: () => this.inGrid(() => item.run()) })
     const comment = this.session.role === 'read' ? [] : [{ label: messages.comments.onCell, run: () => review.begin() }]
     const link = this.model.cell(...this.model.selection.active)?.link
     const links: MenuItem[] = link === undefined ? [] : [{ label: messages.formatting.openLink, run: () => this.follow(link) }]
@@ -687,6 +692,15 @@ export class SheetPage {
     return grouped(links, items, [...this.tables.items(), ...this.charts.items()], [...comment, ...this.cellTools.items()]).map(
       onCells,
     )
+  }
+
+  /** Runs the action of a button or menu. The keys that follow are for the cells, not for that button. */
+  private inGrid(run: () => void): void {
+    inTurn(() => {
+      this.editor.enter()
+      this.focus()
+      run()
+    })
   }
 
   private openMenu(x: number, y: number): void {

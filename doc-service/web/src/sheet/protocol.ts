@@ -2,6 +2,8 @@
 
 export type Align = "left" | "center" | "right";
 
+export type AuthoredValue = { value: string, author: string, };
+
 export type Axis = "rows" | "cols";
 
 export type AxisSizes = { count: number, usual: number, runs: Array<[number, number, number]>, };
@@ -61,6 +63,7 @@ export type Command = { sheet?: string, } & ({ "do": "type", at: CellRef, text: 
   | { "do": "insert_chart", range: RangeRef, more?: Array<RangeRef>, }
   | { "do": "change_chart", chart: string, kind?: ChartKind, title?: string, range?: RangeRef, layout?: DataLayout, at?: CellRef, size?: [number, number], stacking?: Stacking, }
   | { "do": "delete_chart", chart: string, }
+  | { "do": "resolve_conflicts", conflicts: Array<string>, keep: ConflictSide, }
   | { "do": "undo" }
   | { "do": "redo" }
   | { "do": "copy", range: RangeRef, cut: boolean, }
@@ -74,9 +77,17 @@ export type Condition = { "values": Array<string> }
   | { "less": number }
   | { "between": [number, number] } | "empty" | "filled";
 
+export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, lost: AuthoredValue, current: AuthoredValue, };
+
+export type ConflictSide = "current" | "lost";
+
+export type Conflicts = { conflicts: Array<Conflict>, total: number, };
+
 export type Content = { sheet: string, cell: [string, string], at: [number, number], text: string, note?: string, choices?: ShownValidation, };
 
 export type DataLayout = { header_row: boolean, header_col: boolean, series_in_rows: boolean, };
+
+export type DeletedPart = "row" | "column" | "sheet";
 
 export type FilterChoices = { col: number, values: Array<[string, string, boolean]>, more: boolean, condition: Condition | null, own: boolean, };
 
@@ -192,6 +203,6 @@ export type ViewRequest = { "do": "person", name: string, color: string | null, 
   | { "do": "table" } & TableQuery
   | { "do": "sync", mark: number, };
 
-export type ViewUpdate = { sheets?: Array<Tab>, view?: View, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: Content, tools?: Tools, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownPerson>, color?: string, notes?: Array<ShownNotice>, copied?: Forms, synced?: number, layout_id?: number, draft?: FollowedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<KeptFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
+export type ViewUpdate = { sheets?: Array<Tab>, view?: View, sizes?: Sizes, used?: [number, number], cells?: Array<ShownCell>, cell_notes?: Array<CellNote>, charts?: Array<ShownChart>, content?: Content, tools?: Tools, formats?: Array<NumberChoice>, rules?: Array<ShownRule>, summary?: Summary, select?: [[number, number], [number, number]], found?: [number, number, number], replaced?: [number, number], names?: Array<ShownName>, people?: Array<ShownPerson>, color?: string, notes?: Array<ShownNotice>, copied?: Forms, synced?: number, layout_id?: number, conflicts?: Conflicts, seen?: string, draft?: FollowedDraft, frozen?: [Array<string>, Array<string>], groups?: [Array<[number, number, number, boolean]>, Array<[number, number, number, boolean]>], filter?: ShownFilter | null, own_filters?: Array<KeptFilter>, columns?: Columns, choices?: FilterChoices, longest?: Array<[number, Array<ShownCell>]>, };
 
 export type Way = "up" | "down" | "left" | "right";

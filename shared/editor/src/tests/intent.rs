@@ -1,8 +1,8 @@
 //! Runs pairs of commands concurrently on a price list, and checks the result against an intent oracle: a
 //! plain model of the records that the users meant to have.
 //!
-//! Users never write the same cell here, nor into a row that another one deletes, because such conflicts are
-//! not stored yet. Rows are only moved within the list.
+//! Users never write the same cell here, nor into a row that another one deletes, so there must be no
+//! conflicts. [`super::conflicts`] tests those. Rows are only moved within the list.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +48,7 @@ struct Round {
     is_table: bool,
     replicas: Vec<Replica>,
     /// False once the offline user has reordered rows and then deleted one. That can still delete another
-    /// label than the user saw beside the record: see `docs/decisions/sort-log.md`.
+    /// label than the user saw beside the record, which must then be listed as a conflict.
     checks_labels: bool,
     added: usize,
     trace: Vec<String>,
@@ -187,6 +187,7 @@ impl Round {
             "delete_sheet" => json!({"sheet": "Sheet2"}),
             "rename_sheet" => json!({"name": new}),
             "change_sheet" => json!({"change": {"hidden": false}}),
+            "resolve_conflicts" => json!({"conflicts": [], "keep": "lost"}),
             "add_sheet" | "print" => json!({}),
             "filter" | "again" | "show_all" => json!({"what": name, "range": cell}),
             "condition" => json!({"what": name, "col": "B", "condition": "filled", "everybody": true}),
@@ -264,6 +265,13 @@ impl Round {
         beside.sort();
         if self.checks_labels {
             assert_eq!(beside, Vec::from_iter(labels), "labels beside the list");
+            assert_eq!(fixture.conflicts(), [], "conflicts");
+        } else {
+            beside.extend(fixture.conflicts().into_iter().map(|conflict| conflict.lost.value));
+            assert!(
+                labels.iter().all(|label| beside.contains(label)),
+                "{labels:?} are not all in {beside:?}"
+            );
         }
 
         let covers = |range: CellRange, what: &str| {

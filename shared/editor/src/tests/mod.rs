@@ -1,5 +1,6 @@
 //! Tests the rules in which window and page once differed, and the JSON of commands.
 
+mod conflicts;
 mod intent;
 
 use std::time::Duration;

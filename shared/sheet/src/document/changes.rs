@@ -43,6 +43,8 @@ pub enum Change {
     Names,
     /// Notes or validations of cells changed.
     Notes,
+    /// The list of conflicts may have changed.
+    Conflicts,
 }
 
 impl Change {

@@ -13,11 +13,14 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustidocs_document::Kind;
 use rustidocs_document::guard::{Applied, Broken, Document};
+use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::Direction;
 use rustidocs_document::update::BadUpdate;
+use shared::limits::PIECE_BYTES;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
+use super::conflict::{Records, Tracker, Written};
 use super::entry::InputContext;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
@@ -36,6 +39,8 @@ pub struct SheetDocument {
     pub(super) validations: MapRef,
     others: Others,
     pub(super) workbook: Workbook,
+    pub(super) records: Records,
+    pub(super) tracker: Tracker,
     touched: Sink,
     /// A sort or a move of others whose last update is still missing.
     new_order: Option<NewOrder>,
@@ -72,17 +77,18 @@ impl SheetDocument {
     pub fn of(mut document: Document) -> Result<SheetDocument, BadUpdate> {
         document.apply(&genesis())?;
         let broken = |Broken| BadUpdate::Engine;
-        let (sheets, others) = {
+        let (sheets, others, records) = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| BadUpdate::Engine)?;
             let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
-            (txn.get_or_insert_map(SHEETS), others)
+            (txn.get_or_insert_map(SHEETS), others, Records::observe(&mut txn))
         };
         let workbook = Workbook::read(&document).map_err(broken)?;
         let touched = observed::observe(&sheets, &others);
         let roots = [NAMES, NOTES, VALIDATIONS].into_iter().zip(&others);
-        let undo_stacks = UndoStacks::observe(roots.chain([(SHEETS, &sheets)]));
+        let undo_stacks =
+            UndoStacks::observe(roots.chain([(SHEETS, &sheets), (RESOLVED_CONFLICTS, &records.resolved)]));
         let [names, notes, validations] = others.clone();
-        Ok(SheetDocument {
+        let mut loaded = SheetDocument {
             document,
             sheets,
             names,
@@ -93,7 +99,11 @@ impl SheetDocument {
             touched,
             new_order: None,
             undo_stacks,
-        })
+            records,
+            tracker: Tracker::default(),
+        };
+        loaded.follow().map_err(broken)?;
+        Ok(loaded)
     }
 
     /// Returns the underlying document.
@@ -179,8 +189,16 @@ impl SheetDocument {
     ) -> Result<(), Broken> {
         let sheets = &self.sheets;
         let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
-        edit.updates.extend(update);
-        edit.changes.extend(self.follow()?);
+        let (written, mut changes) = self.update_workbook()?;
+        let updates: Vec<_> = update.into_iter().chain(self.record(&written)?).collect();
+        if updates.len() > 1 && updates.iter().map(Vec::len).sum::<usize>() <= PIECE_BYTES {
+            // A replica that had only the first one would briefly show a conflict.
+            edit.updates.push(yrs::merge_updates_v1(&updates).map_err(|_| Broken)?);
+        } else {
+            edit.updates.extend(updates);
+        }
+        self.update_conflicts(written, &mut changes)?;
+        edit.changes.extend(changes);
         Ok(())
     }
 
@@ -201,11 +219,25 @@ impl SheetDocument {
         outcome
     }
 
-    /// Updates the workbook after a transaction.
+    /// Updates the workbook and the conflicts after a transaction.
     pub(super) fn follow(&mut self) -> Result<Vec<Change>, Broken> {
+        let (written, mut changes) = self.update_workbook()?;
+        self.update_conflicts(written, &mut changes)?;
+        Ok(changes)
+    }
+
+    fn update_workbook(&mut self) -> Result<(Vec<Written>, Vec<Change>), Broken> {
         let touched = std::mem::take(&mut *self.touched.lock());
         let (sheets, others, workbook) = (&self.sheets, &self.others, &mut self.workbook);
-        self.document.read(|txn| touched.read(txn, sheets, others, workbook))
+        let arrangement =
+            |workbook: &Workbook, id: &str| Some(workbook.sheet(id)?.rows.arrangement().clone());
+        let mut written = touched.written();
+        let before: Vec<_> = written.iter().map(|it| arrangement(workbook, &it.sheet)).collect();
+        let changes = self.document.read(|txn| touched.read(txn, sheets, others, workbook))?;
+        for (written, before) in written.iter_mut().zip(before) {
+            written.is_sorted = arrangement(workbook, &written.sheet) != before;
+        }
+        Ok((written, changes))
     }
 
     /// Puts any formula into a cell, as another program could do.

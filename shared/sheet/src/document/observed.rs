@@ -10,6 +10,7 @@ use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut}
 use super::changes::Change;
 use super::read;
 use super::torn::Placed;
+use crate::conflict::{Target, Written};
 use crate::data::{notes, validation};
 use crate::grid::dimension::Axis;
 use crate::style::rules;
@@ -32,6 +33,8 @@ pub(crate) struct Touched {
 struct TouchedSheet {
     /// True if the whole sheet must be read again.
     whole: bool,
+    /// True if the sheet was deleted or restored.
+    deleted: bool,
     rows: OrderChange,
     cols: OrderChange,
     row_attributes: BTreeSet<Arc<str>>,
@@ -94,7 +97,8 @@ impl Touched {
                     let sheet = self.by_sheet.entry(id.clone()).or_default();
                     match &*key {
                         key::MOVING => {}
-                        key::NAME | key::ORDER | key::DELETED => self.sheets = true,
+                        key::NAME | key::ORDER => self.sheets = true,
+                        key::DELETED => (self.sheets, sheet.deleted) = (true, true),
                         key if key.starts_with(crate::properties::PREFIX) => self.sheets = true,
                         key if chart::is_key(key) => sheet.charts = true,
                         _ => (self.sheets, sheet.whole) = (true, true),
@@ -116,6 +120,20 @@ impl Touched {
             }
             _ => {}
         }
+    }
+
+    /// Returns the changes that can cause or end a conflict.
+    pub(crate) fn written(&self) -> Vec<Written> {
+        let deleted = |key: &Arc<str>| Some(key.strip_suffix(key::DELETED)?.strip_suffix('/')?.into());
+        let written = |(id, touched): (&SheetId, &TouchedSheet)| {
+            let mut targets: Vec<_> = touched.cells.iter().cloned().map(Target::Cell).collect();
+            targets.extend(touched.row_attributes.iter().filter_map(deleted).map(Target::Row));
+            targets.extend(touched.col_attributes.iter().filter_map(deleted).map(Target::Column));
+            targets.extend((touched.deleted || touched.whole).then_some(Target::Sheet));
+            targets.sort_unstable();
+            Written { sheet: id.clone(), targets, is_sorted: false }
+        };
+        self.by_sheet.iter().map(written).collect()
     }
 
     /// Updates the workbook.

@@ -408,7 +408,7 @@ fn flag(value: Option<Out>) -> bool {
     matches!(value, Some(Out::Any(Any::Bool(true))))
 }
 
-fn text(value: Option<Out>) -> Option<String> {
+pub(crate) fn text(value: Option<Out>) -> Option<String> {
     if let Some(Out::Any(Any::String(text))) = value { Some(text.to_string()) } else { None }
 }
 

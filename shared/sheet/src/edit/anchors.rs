@@ -57,7 +57,7 @@ impl SheetDocument {
     pub(super) fn put_reanchored(&mut self, edit: &mut Edit, formulas: Reanchored) -> Result<(), EditError> {
         for (sheet, cells) in formulas.cells {
             let cells = cells.into_iter().map(|(key, stored)| (key, Some(Cell::Formula(stored.into()))));
-            self.put_cells(edit, &sheet, cells.collect())?;
+            self.rewrite_formulas(edit, &sheet, cells.collect())?;
         }
         self.put_names(edit, formulas.names)
     }
@@ -134,7 +134,7 @@ impl SheetDocument {
             })?;
             Some((shared_key(here, key), Some(Cell::Formula(new.into()))))
         });
-        self.put_cells(edit, sheet, untagged.collect())
+        self.rewrite_formulas(edit, sheet, untagged.collect())
     }
 
     /// Extends all ranges in the formula at `total` down to a row.

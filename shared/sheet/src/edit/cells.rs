@@ -9,6 +9,7 @@ use yrs::Map;
 use super::inherited::inherited;
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
+use crate::conflict::{Target, WriteKind};
 use crate::document::read;
 use crate::entry::Typed;
 use crate::format::{NumberFormat, NumberKind};
@@ -33,7 +34,46 @@ impl SheetDocument {
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
         }
+        let here = self.sheet(sheet)?;
+        if let Some(key) = here.key_at(at.row, at.col).filter(|_| edit.updates.is_empty()) {
+            self.adopt(&mut edit, here.id().clone(), Target::Cell(shared_key(here, key)))?;
+        }
         Ok(edit)
+    }
+
+    /// Enters typed text into a cell whose row or column another user has deleted, where it becomes a
+    /// conflict. Returns `None` if the cell exists, or if no conflict would show the text.
+    ///
+    /// # Errors
+    ///
+    /// The same as for [`Self::type_into`].
+    pub fn type_into_deleted(
+        &mut self,
+        sheet: &str,
+        key: CellKey,
+        text: &str,
+    ) -> Result<Option<Edit>, EditError> {
+        let here = self.sheet(sheet)?;
+        let (stored, format) = (shared_key(here, key), here.number_format(key));
+        if !self.has_recorded_deletion(here.id(), &Target::Cell(stored.clone())) {
+            return Ok(None);
+        }
+        if text.len() > CELL_TEXT_BYTES_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let typed = for_format(format, text, Typed::parse(text, self.workbook.input_context()));
+        let style = match &typed {
+            Typed::Number(number, written) => {
+                formatted(here, key, settled(format, *number, written.clone()).1)
+            }
+            _ => None,
+        };
+        let (cell, mut edit) = (self.cell_of(here, key, typed)?, self.begin());
+        self.put_styles(&mut edit, sheet, Vec::from_iter(style))?;
+        self.write_as(WriteKind::IntoDeleted, |document| {
+            document.put_cells(&mut edit, sheet, vec![(stored, cell)])
+        })?;
+        Ok(Some(edit))
     }
 
     /// Enters typed texts into many cells in one step.
@@ -155,8 +195,7 @@ impl SheetDocument {
         let parsed = parse(&texts, self.workbook.input_context()).into_iter().zip(typed);
         let parsed = parsed.map(|(parsed, (at, text))| {
             let format = here.key_at(at.row, at.col).and_then(|key| here.number_format(key));
-            let is_text = !text.is_empty() && keeps_text(format);
-            (*at, if is_text { Typed::Text((*text).to_owned()) } else { as_share(format, parsed) })
+            (*at, for_format(format, text, parsed))
         });
         Ok(parsed.collect())
     }
@@ -277,6 +316,16 @@ impl SheetDocument {
         }))
     }
 
+    /// Replaces formulas by ones that mean the same after cells have moved.
+    pub(super) fn rewrite_formulas(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        formulas: Vec<(Arc<str>, Option<Cell>)>,
+    ) -> Result<(), EditError> {
+        self.write_as(WriteKind::Rewrite, |document| document.put_cells(edit, sheet, formulas))
+    }
+
     pub(super) fn put_cells(
         &mut self,
         edit: &mut Edit,
@@ -323,6 +372,15 @@ fn looks_as_its_cells(format: Option<&str>, before: Option<&Cell>) -> bool {
             && matches!(before, Some(Cell::Number(_)))
     };
     format.is_none_or(was_date_time)
+}
+
+/// Returns what a parsed text means in a cell with this number format.
+fn for_format(format: Option<&str>, text: &str, parsed: Typed) -> Typed {
+    if !text.is_empty() && keeps_text(format) {
+        Typed::Text(text.to_owned())
+    } else {
+        as_share(format, parsed)
+    }
 }
 
 /// Converts a number that was typed into a cell with a percent format: 5 becomes 5%.

@@ -387,7 +387,7 @@ fn entry_of<T: ReadTxn>(txn: &T, order: &ArrayRef, id: &str) -> Option<u32> {
 }
 
 /// Writes a number in base 36. It is short, and has no characters with a meaning in stored formulas.
-pub(super) fn base36(mut number: u64) -> String {
+pub(crate) fn base36(mut number: u64) -> String {
     let mut digits = Vec::new();
     loop {
         digits.push(b"0123456789abcdefghijklmnopqrstuvwxyz"[(number % 36) as usize]);

@@ -475,12 +475,15 @@ impl SheetDocument {
         entries: Entries,
     ) -> Result<(), EditError> {
         for piece in pieces(entries) {
-            self.change(edit, |txn, sheets| {
-                let Some(map) = read::part_of(txn, sheets, sheet, part) else { return };
+            // No other user knows this sheet yet, so its cells need no records for conflicts.
+            let ((), update) = self.document.edit(|txn| {
+                let Some(map) = read::part_of(txn, &self.sheets, sheet, part) else { return };
                 for (key, value) in piece {
                     map.insert(txn, key, value);
                 }
             })?;
+            edit.updates.extend(update);
+            edit.changes.extend(self.follow()?);
         }
         Ok(())
     }

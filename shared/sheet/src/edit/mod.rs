@@ -44,6 +44,7 @@ mod tables;
 mod undo;
 
 pub use clipboard::Clipboard;
+pub(crate) use dimensions::base36;
 pub use formatting::{Sides, StyleChange};
 pub use imported::NotTaken;
 pub(super) use inherited::TakenFormats;
@@ -66,6 +67,9 @@ pub enum EditError {
     /// The chart does not exist.
     #[error("somebody deleted this chart")]
     NoChart,
+    /// The conflict does not exist.
+    #[error("this conflict has already been resolved")]
+    NoConflict,
     /// The position is beyond the maximum size of a sheet.
     #[error("a sheet has at most {SHEET_ROWS_MAX} rows and {SHEET_COLS_MAX} columns")]
     Beyond,

@@ -210,7 +210,7 @@ impl SheetDocument {
         self.uncover(&mut edit, sheet, &filled)?;
         self.put_merges(&mut edit, sheet, &merges)?;
         for (id, cells) in follows {
-            self.put_cells(&mut edit, &id, cells)?;
+            self.rewrite_formulas(&mut edit, &id, cells)?;
         }
         if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
             let (name_map, validations, notes) =

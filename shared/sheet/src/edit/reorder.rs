@@ -147,7 +147,7 @@ impl SheetDocument {
                 Some((shared_key(home, *key), self.cell_of(home, *key, Typed::Formula(text.clone())).ok()?))
             });
             let put = put.collect();
-            self.put_cells(edit, &id, put)?;
+            self.rewrite_formulas(edit, &id, put)?;
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use std::collections::HashSet;
 use rustidocs_document::READ_ONLY_CLIENT;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::history::{Origin, Piece, Trace};
+use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::update::walk::Parent;
 use yrs::{Any, Array, Map, MapRef, Out, TransactionMut};
 
@@ -69,6 +70,7 @@ impl SheetDocument {
             (NAMES, self.names.clone()),
             (NOTES, self.notes.clone()),
             (VALIDATIONS, self.validations.clone()),
+            (RESOLVED_CONFLICTS, self.records.resolved.clone()),
         ];
         let edit = self.without_undo(|document| {
             let mut edit = document.begin();

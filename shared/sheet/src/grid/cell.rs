@@ -42,7 +42,10 @@ impl Cell {
 
     /// Reads a value of the shared map. A value that no cell can hold counts as an empty cell.
     pub(crate) fn from_shared(value: &Out) -> Option<Cell> {
-        let Out::Any(value) = value else { return None };
+        if let Out::Any(value) = value { Cell::from_value(value) } else { None }
+    }
+
+    pub(crate) fn from_value(value: &Any) -> Option<Cell> {
         match value {
             Any::Number(yrs::Number::Float(number)) => number.is_finite().then_some(Cell::Number(*number)),
             Any::Number(yrs::Number::Int(number)) => Some(Cell::Number(*number as f64)),

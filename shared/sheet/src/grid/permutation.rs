@@ -8,8 +8,9 @@ use foldhash::fast::FixedState;
 
 use super::dimension::DimensionKey;
 
+// With `Eq`, comparing two handles of the same `Arc` takes constant time.
 /// The row in each slot. A row that no sort has displaced is in the slot with its own key.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Permutation {
     /// `(slot, row)` of the displaced rows, ascending.
     by_slot: Vec<(DimensionKey, DimensionKey)>,
@@ -77,7 +78,7 @@ fn look_up(pairs: &[(DimensionKey, DimensionKey)], key: DimensionKey) -> Dimensi
 ///
 /// Cells beside a sorted range stay in their slots while the rows move. In their columns, the row in a
 /// cell's stored key therefore differs from the row that shows the cell.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Arrangement {
     pub(crate) rows: Arc<Permutation>,
     /// Columns that did not move with the rows, by id. Columns with the same history share a permutation.

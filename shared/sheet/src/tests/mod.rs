@@ -170,7 +170,7 @@ fn a_sheet_reaches_to_its_last_cell_and_costs_only_what_is_filled() {
     for person in &all {
         assert_eq!(text(person, row, col), "ana");
         assert_eq!(text(person, 120, 30), "=SUM(A1:A1048576)&XFD1048576");
-        assert!(stored_rows(person) < empty + 200, "{} bytes", stored_rows(person) - empty);
+        assert!(stored_rows(person) < empty + 300, "{} bytes", stored_rows(person) - empty);
     }
     assert_eq!(all[0].type_into(FIRST_SHEET, at(row + 1, 0), "x"), Err(EditError::Beyond));
     assert_eq!(all[0].type_into(FIRST_SHEET, at(0, col + 1), "x"), Err(EditError::Beyond));

@@ -2,8 +2,10 @@
 //!
 //! - [`tables`]: sort, filter, fill, freeze and move. [`outline`]: row and column groups. [`charts`]: charts.
 //! - [`names`]: named ranges. [`notes`]: notes and drop-down lists. [`find`]: find and replace.
+//! - `conflicts`: conflicting edits.
 
 pub(crate) mod charts;
+mod conflicts;
 pub(crate) mod find;
 pub(crate) mod names;
 pub(crate) mod notes;

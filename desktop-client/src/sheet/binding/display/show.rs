@@ -88,6 +88,9 @@ impl Binding {
                 _ => {}
             }
         }
+        if sheets || changes.contains(&Change::Conflicts) {
+            self.show_conflicts();
+        }
         if sheets {
             self.show_tabs();
         }

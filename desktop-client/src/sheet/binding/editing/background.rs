@@ -181,12 +181,10 @@ impl Binding {
         }));
         let end = move |binding: &Rc<Binding>, done: Option<(SheetDocument, T)>| {
             let Some((document, result)) = done else { return (binding.report)(BindingEvent::Failed) };
-            let formula = binding.formula_so_far();
+            binding.pin_formula();
             let before = binding.replica.borrow_mut().take_back(document);
             binding.background.run(Box::new(move || drop(before)));
-            if let Some(formula) = formula {
-                binding.follow_cells(&formula);
-            }
+            binding.follow_formula_if_idle();
             then(binding, result);
         };
         match outcome.recv_timeout(self.background.timeout.get()) {

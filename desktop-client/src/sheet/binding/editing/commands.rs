@@ -8,6 +8,7 @@ use rustidocs_document::guard::Broken;
 use rustidocs_document::people::Role;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Notice, Operation, Outcome, Refusal, User, apply};
+use rustidocs_sheet::conflict::Seen;
 use rustidocs_sheet::document::changes::PARTIAL;
 use rustidocs_sheet::{Edit, EditError, Selection, SheetId};
 
@@ -43,8 +44,11 @@ impl Binding {
             _ => self.places(sheet),
         };
         let (sheet, selection) = (sheet.clone(), self.selection());
+        // Edits that are being merged in the background are not on screen yet.
+        let seen = self.seen.borrow().clone().filter(|_| self.is_busy());
         let run = move |binding: &Rc<Binding>| {
-            let (mut user, values, command) = (binding.user(), binding.latest_values(), operation.on(&sheet));
+            let (mut user, values, command) =
+                (User { seen, ..binding.user() }, binding.latest_values(), operation.on(&sheet));
             binding.work(
                 move |document| (apply(document, &values, &mut user, command), user),
                 move |binding, (outcome, user)| {
@@ -71,12 +75,22 @@ impl Binding {
         sheet: &SheetId,
         operation: Operation,
     ) -> Result<Outcome, Refusal> {
+        self.run_as_seen(sheet, operation, None)
+    }
+
+    /// Like [`Self::run_now`], for an operation that the user began before the latest edits arrived.
+    pub(crate) fn run_as_seen(
+        self: &Rc<Self>,
+        sheet: &SheetId,
+        operation: Operation,
+        seen: Option<Seen>,
+    ) -> Result<Outcome, Refusal> {
         let places = self.places(sheet);
         self.wait();
         if !self.are_same(&places) {
             return Err(EditError::Moved.into());
         }
-        let (mut user, values) = (self.user(), self.latest_values());
+        let (mut user, values) = (User { seen, ..self.user() }, self.latest_values());
         let mut replica = self.replica.borrow_mut();
         apply(replica.document().ok_or(EditError::Broken(Broken))?, &values, &mut user, operation.on(sheet))
     }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::{Operation, Refusal};
+use rustidocs_editor::{CellRef, Index, Operation, Refusal};
 use rustidocs_sheet::{CellKey, EditError, SheetId};
 
 use super::background::{NOT_DONE, Places};
@@ -95,6 +95,7 @@ impl Binding {
     }
 
     fn end_edit(self: &Rc<Self>) {
+        self.formula_layout.take();
         self.parts.editor.end();
         self.forget_pointed();
         self.show_formula();
@@ -117,19 +118,17 @@ impl Binding {
 
     /// Stores the text of the editor. Returns false if that is not possible.
     fn commit(self: &Rc<Self>) -> bool {
+        self.follow_formula();
         let typed = self.parts.text.text().to_string();
         // If the person changed nothing, the changes that others made to the cell meanwhile stay.
         let is_changed = self.offered.borrow().as_deref() != Some(&typed);
         let Some((sheet, at, before)) = self.target_now() else {
+            if !typed.is_empty() && is_changed {
+                // In a deleted row or column, the text becomes a conflict.
+                self.store_later(typed);
+            }
             self.end_edit();
             self.show_target();
-            if !typed.is_empty() && is_changed {
-                (self.report)(BindingEvent::Message(tr!(
-                    "{why} You typed: {typed}",
-                    why = tr(DELETED),
-                    typed
-                )));
-            }
             return true;
         };
         // Edits that still wait are not in `before`.
@@ -145,8 +144,11 @@ impl Binding {
             return true;
         }
         if is_new {
+            let seen = self.seen.borrow().clone();
             let edited = match typed.len() {
-                ..ENTRY_BYTES_MAX => self.run_now(&sheet, Operation::Type { at: at.into(), text: typed }),
+                ..ENTRY_BYTES_MAX => {
+                    self.run_as_seen(&sheet, Operation::Type { at: at.into(), text: typed }, seen)
+                }
                 _ => Err(EditError::TooLarge.into()),
             };
             match edited {
@@ -171,18 +173,20 @@ impl Binding {
         let Some((sheet, key)) = self.target.borrow().clone() else { return };
         // Only a formula names cells by their positions.
         let places = if typed.trim_start().starts_with('=') { self.all_places() } else { Places::ANY };
+        let seen = self.seen.borrow().clone();
         self.end_edit();
         self.when_back(Places::ANY, move |binding| {
-            let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
+            let at = binding.replica.borrow().workbook().sheet(&sheet).map(|sheet| {
+                CellRef::Indices(
+                    [sheet.rows().id(key.row), sheet.cols().id(key.col)].map(|id| Index::Id(id.into())),
+                )
+            });
             let edited = match at {
                 _ if !binding.editable.get() => Err(tr(NOT_DONE).to_owned()),
                 None => Err(tr(DELETED).to_owned()),
                 Some(_) if !binding.are_same(&places) => Err(reason(&EditError::Moved.into())),
-                Some((row, col)) => binding
-                    .run_now(
-                        &sheet,
-                        Operation::Type { at: Position { row, col }.into(), text: typed.clone() },
-                    )
+                Some(at) => binding
+                    .run_as_seen(&sheet, Operation::Type { at, text: typed.clone() }, seen)
                     .inspect_err(|error| {
                         if let Refusal::Edit(EditError::Broken(_)) = error {
                             (binding.report)(BindingEvent::Failed);
@@ -218,6 +222,9 @@ impl Binding {
         self.parts.bar.set_name(&active.name());
         if self.parts.editor.is_editing() {
             return self.show_formula();
+        }
+        if let Some(document) = self.replica.borrow_mut().document() {
+            self.seen.replace(Some(document.seen()));
         }
         let target: Option<(CellKey, String)> = self
             .with_sheet(|workbook, sheet| {

@@ -5,13 +5,13 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::Draft;
-use rustidocs_sheet::{Axis, CellKey, DimensionKey, SheetId};
+use rustidocs_sheet::{Axis, CellKey, DimensionKey, SheetId, Workbook};
 
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::{Position, Selection};
 
 /// A formula that is being typed, with the ids of its cells.
-pub(crate) struct Unfinished {
+struct Unfinished {
     /// Its marks are the caret, and start and end of the reference that was last made by pointing.
     draft: Draft,
     /// The corners of the cells of that reference.
@@ -75,27 +75,55 @@ impl Binding {
         (self.report)(BindingEvent::Changed);
     }
 
-    /// The formula that is being typed. `None` if there is none.
-    pub(crate) fn formula_so_far(&self) -> Option<Unfinished> {
-        let text = self.parts.text.text();
-        if !self.parts.editor.is_editing() {
-            return None;
+    /// Remembers the layout in which the open formula was written, before the workbook changes.
+    pub(crate) fn pin_formula(&self) {
+        if self.parts.editor.is_editing() && self.parts.text.text().starts_with('=') {
+            self.formula_layout.borrow_mut().get_or_insert_with(|| self.replica.borrow().workbook().clone());
         }
+    }
+
+    /// Gives the open formula the current addresses of its cells, unless the user is typing one of them.
+    pub(crate) fn follow_formula_if_idle(&self) {
+        let is_typing = |layout: &Workbook| {
+            let (text, caret) =
+                (self.parts.text.text(), usize::try_from(self.typed_into().position()).unwrap_or(0));
+            self.pointed.borrow().as_ref().is_none_or(|pointed| pointed.text != text.as_str())
+                && self
+                    .target
+                    .borrow()
+                    .as_ref()
+                    .is_some_and(|(home, _)| Draft::is_in_reference(&text, caret, layout, home))
+        };
+        if !self.formula_layout.borrow().as_ref().is_some_and(is_typing) {
+            self.follow_formula();
+        }
+    }
+
+    /// Gives the open formula the current addresses of its cells.
+    pub(crate) fn follow_formula(&self) {
+        if let Some(formula) = self.formula_layout.take().and_then(|layout| self.formula_in(&layout)) {
+            self.follow_cells(&formula);
+        }
+    }
+
+    /// Reads the open formula with the addresses of `layout`.
+    fn formula_in(&self, layout: &Workbook) -> Option<Unfinished> {
+        let text = self.parts.text.text();
         let (home, _) = self.target.borrow().clone()?;
         let caret = usize::try_from(self.typed_into().position()).ok()?;
         let pointed = self.pointed.borrow().as_ref().map(|pointed| (pointed.start, pointed.end));
         let (start, end) = pointed.unwrap_or((caret, caret));
         let frame = self.parts.grid.read(|model| model.pointed);
         let corners = frame.and_then(|frame| {
-            let key = |at: Position| self.with_sheet(|_, sheet| sheet.key_at(at.row, at.col)).flatten();
+            let key = |at: Position| layout.sheet(&self.shown.borrow())?.key_at(at.row, at.col);
             Some([key(frame.active)?, key(frame.extent)?])
         });
-        let draft = Draft::new(&text, &[caret, start, end], self.replica.borrow().workbook(), &home)?;
+        let draft = Draft::new(&text, &[caret, start, end], layout, &home)?;
         Some(Unfinished { draft, pointed: corners })
     }
 
     /// Writes the formula again if its cells have other addresses now.
-    pub(crate) fn follow_cells(&self, formula: &Unfinished) {
+    fn follow_cells(&self, formula: &Unfinished) {
         let Some((text, marks)) = formula.draft.follow(self.replica.borrow().workbook()) else { return };
         let [caret, start, end] = marks[..] else { return };
         let is_unchanged = self.offered.borrow().as_deref() == Some(&*self.parts.text.text());

@@ -36,6 +36,10 @@ impl Binding {
         let follow = move || {
             if let Some(binding) = binding.upgrade() {
                 binding.show_formula();
+                if binding.formula_layout.borrow().is_some() {
+                    // The entry is still in the middle of its own change.
+                    gtk::glib::idle_add_local_once(move || binding.follow_formula_if_idle());
+                }
             }
         };
         let follow_text = follow.clone();

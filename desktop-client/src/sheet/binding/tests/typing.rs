@@ -95,7 +95,7 @@ fn an_edit_goes_to_its_cell_wherever_others_move_it() {
 }
 
 #[test]
-fn an_edit_of_a_cell_that_others_delete_meanwhile_is_dropped() {
+fn text_typed_into_a_row_that_is_deleted_meanwhile_becomes_a_conflict() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.types("A3", "old");
@@ -104,15 +104,16 @@ fn an_edit_of_a_cell_that_others_delete_meanwhile_is_dropped() {
         fixture.ben_does(|document, sheet| document.delete_dimension(sheet, Axis::Row, 2, 1));
         fixture.hears();
         fixture.ends(Outcome::Commit(None));
-        assert_eq!((fixture.tells().0, fixture.text("A3")), (0, String::new()));
-        assert_eq!(fixture.told(), ["Somebody deleted this cell while you changed it. You typed: new"]);
+        assert_eq!(fixture.text("A3"), "");
+        fixture.resolves("Restore “new”");
+        assert_eq!(fixture.text("A3"), "new");
         fixture.types("A3", "next");
         assert_eq!(fixture.text("A3"), "next", "typing goes on");
     });
 }
 
 #[test]
-fn what_others_type_into_a_cell_that_is_being_changed_gives_way_to_the_later_edit() {
+fn value_that_arrives_under_an_open_editor_becomes_a_conflict() {
     on_display(|| {
         let mut fixture = Fixture::new();
         fixture.begins("ana");
@@ -122,6 +123,26 @@ fn what_others_type_into_a_cell_that_is_being_changed_gives_way_to_the_later_edi
         fixture.ends(Outcome::Commit(None));
         fixture.tells();
         assert_eq!((fixture.text("A1"), fixture.bens("A1")), ("ana".into(), "ana".into()));
+        fixture.resolves("Restore “ben”");
+        assert_eq!(fixture.text("A1"), "ben");
+    });
+}
+
+#[test]
+fn reference_does_not_change_while_it_is_being_typed() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.types("C1", "old");
+        fixture.tells();
+        fixture.selects(Selection::cell(at("C1")));
+        fixture.begins("=A1");
+        fixture.ben_does(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
+        fixture.hears();
+        fixture.types_on("2");
+        assert_eq!(fixture.bar(), "=A12");
+        fixture.ends(Outcome::Commit(None));
+        fixture.tells();
+        assert_eq!(fixture.bens("C2"), "=A13", "the cell that was A12 when the user began");
     });
 }
 

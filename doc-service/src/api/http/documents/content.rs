@@ -48,6 +48,7 @@ enum Resource<'a> {
     Events,
     /// With the range.
     Excerpt(&'a str),
+    Conflicts,
     Charts,
     /// With its id.
     Chart(&'a str),
@@ -182,6 +183,7 @@ fn resource(path: &str) -> Option<(&str, Resource<'_>)> {
         "comments" => Resource::Comments,
         "events" => Resource::Events,
         _ if let Some(range) = rest.strip_prefix("excerpts/") => Resource::Excerpt(range),
+        "conflicts" => Resource::Conflicts,
         "charts" => Resource::Charts,
         _ if let Some(chart) = rest.strip_prefix("charts/") => Resource::Chart(chart),
         "pictures" => Resource::Pictures,
@@ -209,7 +211,7 @@ impl Resource<'_> {
             | Resource::Restore(_)
             | Resource::Revert => "POST",
             Resource::Events | Resource::Picture(_) | Resource::Version(_) | Resource::Changes(_) => "GET",
-            Resource::Excerpt(_) | Resource::Charts | Resource::Chart(_) => "GET",
+            Resource::Excerpt(_) | Resource::Conflicts | Resource::Charts | Resource::Chart(_) => "GET",
             Resource::Versions | Resource::Comments => "GET, POST",
         }
     }
@@ -251,6 +253,7 @@ async fn answer(
             | Resource::Content
             | Resource::Picture(_)
             | Resource::Excerpt(_)
+            | Resource::Conflicts
             | Resource::Charts
             | Resource::Chart(_)
     );
@@ -269,6 +272,7 @@ async fn answer(
             return excerpts::cells(asked, RangePath { range: decoded(range)? }).await;
         }
         Resource::Content if role == Role::Read => return read_content(replicas, &claims, &id, &parts).await,
+        Resource::Conflicts => return super::conflicts::list(asked).await,
         Resource::Charts => return excerpts::charts(asked).await,
         Resource::Chart(chart) => return excerpts::chart(asked, ChartPath { chart: decoded(chart)? }).await,
         Resource::Pictures => return pictures::add(service, &claims, &id, body).await,

@@ -1,6 +1,7 @@
 //! `/documents`: create, list, rename, delete. Each submodule serves one part of a document.
 
 pub(crate) mod comments;
+pub(crate) mod conflicts;
 pub mod content;
 pub mod events;
 pub(crate) mod excerpts;

@@ -49,6 +49,7 @@ Read and write without Yjs (a slash in ID is %2F here; docs/API.md):
                                                       json, raw or yjs
   PUT    /documents/ID/content                        by Content-Type
   GET    /documents/ID/events                         the content, then each change: server-sent events, or a WebSocket
+  GET    /documents/ID/conflicts                      values that concurrent edits replaced or deleted
   GET    /documents/ID/comments                       its threads, with the places of their words or cells
   POST   /documents/ID/comments                       {\"do\": \"add\", \"find\": \"Monday\", \"text\": \"Sure?\"}: docs/COMMENTS.md
   GET    /changes                                     a WebSocket that sends \"changed\" for the list, ?document=ID or ?content=ID

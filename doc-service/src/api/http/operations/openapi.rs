@@ -11,7 +11,7 @@ use utoipa::{Modify, OpenApi};
 use super::{health, webhooks};
 use crate::api::http::NoQuery;
 use crate::api::http::documents::{
-    self, comments, content, events, excerpts, files, pictures, roots, shortcuts, trash, versions,
+    self, comments, conflicts, content, events, excerpts, files, pictures, roots, shortcuts, trash, versions,
 };
 use crate::api::http::error::PROBLEM_TYPE;
 use crate::api::http::team::{access, links, members, session};
@@ -26,7 +26,7 @@ use crate::replica::calls::call::ProblemDetails;
         documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
         content::read_values, content::write_values, content::append_rows, content::edit,
         content::read_content, content::write_content, events::follow, pictures::add, pictures::read,
-        excerpts::cells, excerpts::charts, excerpts::chart,
+        excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
         comments::list, comments::change,
         shortcuts::star, shortcuts::unstar, shortcuts::opened, shortcuts::copy,

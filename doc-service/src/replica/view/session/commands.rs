@@ -35,8 +35,9 @@ impl SheetSession {
         // The browser shows a typed text until it hears of the cell, also if nothing has changed.
         if let Operation::Type { at, .. } = &command.operation
             && *client.sheet == *command.sheet
+            && let Ok(at) = Scope::new(self.document.workbook(), &command.sheet)?.cell(at)
         {
-            client.touch(Scope::new(self.document.workbook(), &command.sheet)?.cell(at)?);
+            client.touch(at);
         }
         let is_restoring = matches!(command.operation, Operation::Table(TableOperation::Restore(_)));
         let outcome =
@@ -88,7 +89,7 @@ impl SheetSession {
             Operation::Undo | Operation::Redo => return Ok(()),
             other if !other.is_edit() => return Ok(()),
             Operation::Paste { range: RangeRef::Corners([one, other]), text, .. } if one == other => {
-                COMMAND_BYTES_MAX + 2 * text.len()
+                COMMAND_BYTES_MAX + 4 * text.len()
             }
             Operation::Paste { .. }
             | Operation::Fill { .. }

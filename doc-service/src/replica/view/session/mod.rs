@@ -300,7 +300,10 @@ impl SheetSession {
 
     /// Carries out a request of a browser, with the latest values of formulas.
     pub fn ask(&mut self, from: SheetClientId, asked: Numbered) {
-        let Numbered { n, layout_id, request } = asked;
+        let Numbered { n, layout_id, seen, request } = asked;
+        if let Some(client) = self.clients.get_mut(&from) {
+            client.user.seen = seen;
+        }
         if request.needs_values() {
             self.computed();
         }
@@ -364,6 +367,9 @@ impl SheetSession {
                 Change::Notes => self.clients.values_mut().for_each(|client| {
                     (client.stale.cell_notes, client.stale.content) = (true, true);
                 }),
+                Change::Conflicts => {
+                    self.clients.values_mut().for_each(|client| client.stale.conflicts = true)
+                }
                 Change::Dimension(sheet) => {
                     self.used.remove(sheet);
                     self.clients_of(sheet).for_each(|client| client.stale.all());
@@ -530,7 +536,7 @@ mod tests {
         next();
         for row in 1..=9 {
             let look = ViewRequest::Viewport { sheet: "s0".into(), rows: [row, row + 50], cols: [0, 9] };
-            session.ask(id, Numbered { n: 0, layout_id: None, request: Request::View(look) });
+            session.ask(id, Numbered { n: 0, layout_id: None, seen: None, request: Request::View(look) });
             assert_eq!(session.free(now + took * 3), [], "a pause of four times the message");
         }
         assert_eq!(session.free(now + took * 4), [id]);

@@ -42,7 +42,7 @@ impl SheetSession {
                 if let Some(locale) = locale {
                     client.user.context.locale = Locale::named(&locale.replace('-', "_"));
                     client.stale.all();
-                    client.stale.formats = true;
+                    (client.stale.formats, client.stale.conflicts) = (true, true);
                 }
             }
             ViewRequest::Viewport { sheet, rows, cols } => {
@@ -80,6 +80,10 @@ impl SheetSession {
                 let now = self.layouts.current(workbook);
                 // Without its layout the formula stays as it is, and is refused when it is entered.
                 let Some(seen) = self.layouts.get(layout_id.unwrap_or(now)) else { return Ok(()) };
+                // The last mark is the start of a reference that was made by pointing, which is complete.
+                if matches!(marks, [_, caret, 0] if Draft::is_in_reference(&sent, caret, seen, &sheet)) {
+                    return Ok(());
+                }
                 let followed =
                     Draft::new(&sent, &marks, seen, &sheet.into()).and_then(|draft| draft.follow(workbook));
                 let (text, marks) = followed.unwrap_or_else(|| (sent.clone(), marks.into()));

@@ -124,7 +124,13 @@ impl SheetSession {
         view_update.layout_id =
             layout.filter(|_| std::mem::replace(&mut client.told_layout, layout) != layout);
         view_update.synced = stale.synced;
-        (view_update != ViewUpdate::default()).then_some(view_update)
+        view_update.conflicts = stale.conflicts.then(|| self.document.conflicts(&client.user.context.locale));
+        if view_update == ViewUpdate::default() {
+            return None;
+        }
+        let seen = self.document.seen();
+        view_update.seen = (client.sent_seen.replace(seen.clone()) != client.sent_seen).then(|| seen.into());
+        Some(view_update)
     }
 }
 

@@ -17,6 +17,8 @@ export interface Target {
   at: At
   /** The layout whose addresses the text uses. */
   layout: number | undefined
+  /** What the user had seen before the editor covered the cell. */
+  seen: string | undefined
 }
 
 /** What follows when a text is entered: the selection moves, or stays. */
@@ -32,6 +34,8 @@ interface Handlers {
   needsContent: () => void
   /** The field must be placed anew. */
   resized: () => void
+  /** The caret may have left a reference, so that the formula can follow its cells now. */
+  caretMoved: () => void
 }
 
 const ARROWS: Record<string, Step> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
@@ -258,11 +262,15 @@ export class Editor {
     this.caretSeen = field.selectionStart
     this.on.resized()
     this.help.show(field)
+    this.on.caretMoved()
   }
 
   /** The caret may be among other arguments now. */
   private moved(field: HTMLTextAreaElement): void {
-    if (this.isEditing && field.selectionStart !== this.caretSeen) this.help.show(field)
+    if (this.isEditing && field.selectionStart !== this.caretSeen) {
+      this.help.show(field)
+      this.on.caretMoved()
+    }
     this.caretSeen = field.selectionStart
   }
 

@@ -25,6 +25,7 @@ const MOVING = new Set<Command['do']>([
   'define_name',
   'make_table',
   'insert_chart',
+  'resolve_conflicts',
 ])
 
 /** True if input must wait for the outcome of a command. */

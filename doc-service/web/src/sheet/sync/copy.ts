@@ -16,6 +16,8 @@ const LASTING = [
   'filter',
   'formats',
   'layout_id',
+  'seen',
+  'conflicts',
   'write',
 ] as const
 

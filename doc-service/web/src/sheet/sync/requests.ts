@@ -11,8 +11,8 @@ export type Cell = [protocol.Index, protocol.Index]
 /** Two opposite corners, the active one first. */
 export type Range = [Cell, Cell]
 
-/** A change of the document. One with a formula has the layout in which that was written. */
-export type Command = protocol.Command & { layout_id?: number }
+/** A change of the document. One with a formula has the layout in which that was written. `seen` detects conflicts. */
+export type Command = protocol.Command & { layout_id?: number; seen?: string }
 
 /** The commands of some kinds, without their sheet and their range. */
 type Of<Kind extends Command['do']> = Without<Extract<protocol.Command, { do: Kind }>, 'sheet' | 'range'>

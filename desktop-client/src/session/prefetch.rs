@@ -1,0 +1,92 @@
+//! Downloads starred and recently opened documents in the background, so that they are available offline.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hyper::Method;
+use parking_lot::Mutex;
+use rustidocs_document::catalog::View;
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::{Duration, Instant, sleep};
+use shared::names::DocumentId;
+use tokio::sync::Notify;
+
+use super::room::driver::RoomContext;
+use super::url::path_segment;
+use super::{Body, DirectoryError, Entry, Wanted};
+
+/// The views whose documents are downloaded, each with the maximum number of them.
+const VIEWS: [(View, usize); 2] = [(View::Starred, 100), (View::Recent, 20)];
+
+/// The minimum time between two passes. The list changes with every save.
+const PASS_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The minimum time between two downloads of one document.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
+
+/// The state that the background task shares with its session.
+#[derive(Debug, Default)]
+pub(super) struct Prefetcher {
+    /// Notified after the list of documents was read.
+    pub(super) listed: Notify,
+    /// The documents that this session has opened. Their rooms maintain their copies.
+    pub(super) opened: Mutex<BTreeSet<DocumentId>>,
+}
+
+impl Prefetcher {
+    /// Runs until its task is aborted.
+    pub(super) async fn run(self: Arc<Self>, context: RoomContext) {
+        let mut downloads = BTreeMap::new();
+        loop {
+            self.listed.notified().await;
+            while !self.pass(&context, &mut downloads).await {
+                sleep(PASS_INTERVAL).await;
+            }
+            sleep(PASS_INTERVAL).await;
+        }
+    }
+
+    /// Downloads what is missing or outdated. Returns false if something has to be tried again.
+    async fn pass(&self, context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
+        downloads.retain(|_, at| at.elapsed() < REFRESH_INTERVAL);
+        let mut is_done = true;
+        for (view, count) in VIEWS {
+            let entries = match context.directory.list(&Wanted { view, ..Wanted::default() }).await {
+                Ok(listing) => listing.entries,
+                Err(error) => return !is_temporary(&error),
+            };
+            for entry in entries.iter().take(count).filter(|entry| self.needs_download(context, entry)) {
+                if downloads.contains_key(&entry.id) {
+                    is_done = false;
+                } else if self.download(context, entry).await.is_err_and(|error| is_temporary(&error)) {
+                    return false;
+                } else {
+                    downloads.insert(entry.id.clone(), Instant::now());
+                }
+            }
+        }
+        is_done
+    }
+
+    fn needs_download(&self, RoomContext { folder, .. }: &RoomContext, entry: &Entry) -> bool {
+        let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
+        !folder.has_copy(&entry.id, entry.kind)
+            || !(self.opened.lock().contains(&entry.id)
+                || fs::read(folder.downloaded_path(&entry.id)).is_ok_and(is_current))
+    }
+
+    async fn download(&self, context: &RoomContext, entry: &Entry) -> Result<(), DirectoryError> {
+        let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
+        let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
+        // The user may have opened the document meanwhile.
+        if self.needs_download(context, entry) && context.store_copy(&entry.id, entry.kind, &state) {
+            // Without this file, the document is merely downloaded again.
+            let _ = fs::write(context.folder.downloaded_path(&entry.id), entry.facts.modified.to_string());
+        }
+        Ok(())
+    }
+}
+
+fn is_temporary(error: &DirectoryError) -> bool {
+    matches!(error, DirectoryError::Unreachable | DirectoryError::Unavailable(_))
+}

@@ -1,0 +1,33 @@
+//! `/documents/{id}/conflicts`: values that concurrent edits replaced or deleted.
+
+use axum::extract::Query;
+use axum::response::Response;
+use rustidocs_sheet::conflict::Conflicts;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::DocumentPath;
+use super::content::response;
+use super::excerpts::Asked;
+use crate::api::http::HttpError;
+use crate::replica::calls::Call;
+use crate::replica::calls::call::{Read, Task};
+
+/// The query of the request.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct ListQuery {
+    /// The locale in which numbers and dates are formatted.
+    #[param(example = "de_DE")]
+    locale: Option<String>,
+}
+
+/// Lists the unresolved conflicts. The command `resolve_conflicts` resolves them.
+#[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
+    params(DocumentPath, ListQuery), responses((status = 200, description = "The conflicts.", body = Conflicts)))]
+pub(crate) async fn list(Asked { replicas, claims, id, parts }: Asked<'_>) -> Result<Response, HttpError> {
+    let ListQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
+    let call = Call::new(claims, locale.as_deref(), Task::Read(Read::Conflicts))?;
+    Ok(response(replicas.call(id, call).await?))
+}

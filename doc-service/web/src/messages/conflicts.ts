@@ -1,0 +1,20 @@
+// Conflicts between concurrent edits of a spreadsheet.
+
+import { tr, trn } from './gettext'
+
+type Sides = Record<'lost' | 'author' | 'current' | 'other', string>
+
+export const conflicts = {
+  title: (count: number) => trn('{count} conflicting edit', '{count} conflicting edits', count),
+  replaced: (sides: Sides) => tr('{author} entered “{lost}”, and {other} entered “{current}”.', sides),
+  cleared: (sides: Sides) => tr('{author} entered “{lost}”, and {other} cleared the cell.', sides),
+  row: (sides: Sides) => tr('{author} entered “{lost}”, and {other} deleted the row.', sides),
+  column: (sides: Sides) => tr('{author} entered “{lost}”, and {other} deleted the column.', sides),
+  sheet: (sides: Sides) => tr('{author} entered “{lost}”, and {other} deleted the sheet.', sides),
+  someone: tr('Someone'),
+  restore: (value: string) => tr('Restore “{value}”', { value }),
+  keep: (value: string) => tr('Keep “{value}”', { value }),
+  discard: tr('Discard'),
+  restoreAll: (count: number) => tr('Restore these {count}', { count }),
+  keepAll: (count: number) => tr('Discard these {count}', { count }),
+}

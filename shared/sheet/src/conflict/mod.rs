@@ -1,0 +1,196 @@
+//! Conflicts: entered values that a concurrent edit has replaced or deleted.
+//!
+//! Every local write of a cell also adds a *record* with its value and author, and removes the records that
+//! the author has seen in that cell. A record that remains although its value is not visible is a conflict.
+//! Every replica derives the same list, so none has to witness the collision.
+//! `docs/decisions/conflicts.md` has the reasons and the cost.
+//!
+//! # Layout
+//!
+//! - `records`: the stored records, and their index. `tracking`: keeps them in step with edits.
+//! - `seen`: how much of the document a user had seen.
+
+mod records;
+mod seen;
+mod tracking;
+
+use std::collections::BTreeSet;
+
+pub use records::removes_many_cells;
+use records::{RecordKey, as_rewrite};
+pub(crate) use records::{Records, Target};
+pub use seen::Seen;
+use serde::{Deserialize, Serialize};
+pub(crate) use tracking::{Tracker, WriteKind, Written};
+use ts_rs::TS;
+use utoipa::ToSchema;
+use yrs::{Any, Map, MapRef, ReadTxn, TransactionMut};
+
+use crate::document::read;
+use crate::{Cell, Dimension, DimensionKey, Edit, EditError, Locale, Position, SheetDocument, formula, key};
+
+/// The maximum number of conflicts that are listed, or resolved, at a time.
+pub const CONFLICTS_LISTED_MAX: usize = 100;
+
+/// The maximum length of a listed value, in characters.
+const LISTED_CHARS_MAX: usize = 500;
+
+/// The unresolved conflicts of a workbook.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, TS, ToSchema)]
+pub struct Conflicts {
+    /// The first 100, ordered by sheet, row and column.
+    pub conflicts: Vec<Conflict>,
+    /// The number of all conflicts.
+    pub total: usize,
+}
+
+/// A value that was replaced or deleted by a user who had not seen it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
+pub struct Conflict {
+    /// Identifies the conflict in `resolve_conflicts`.
+    pub id: String,
+    /// The name of the sheet.
+    pub sheet: String,
+    /// The address of the cell, such as `B7`. In a deleted row or column, it is the address that the cell
+    /// would get back. Null in a deleted sheet.
+    pub cell: Option<String>,
+    /// What was deleted together with the cell, or null.
+    pub deleted: Option<DeletedPart>,
+    /// The value that is not visible.
+    pub lost: AuthoredValue,
+    /// The cell's current value. After a deletion it is empty, and its author is the user who deleted.
+    pub current: AuthoredValue,
+}
+
+/// One side of a conflict.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
+pub struct AuthoredValue {
+    /// The content as it is typed. After 500 characters, it is cut off with `…`.
+    pub value: String,
+    /// The user's name, or an empty string if it is unknown.
+    pub author: String,
+}
+
+/// A deleted part of a workbook.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, TS, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
+pub enum DeletedPart {
+    Row,
+    Column,
+    Sheet,
+}
+
+/// The side of a conflict that a user keeps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ConflictSide {
+    /// Leaves the workbook as it is.
+    Current,
+    /// Restores the lost value, and its row, column or sheet if that was deleted.
+    Lost,
+}
+
+impl SheetDocument {
+    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. A broken document has
+    /// none.
+    pub fn conflicts(&self, locale: &Locale) -> Conflicts {
+        let sheets = self.workbook.sheets();
+        let place = |record: &RecordKey| {
+            (sheets.iter().position(|sheet| *sheet.id() == record.sheet), self.position_of(record))
+        };
+        let mut open: Vec<&RecordKey> = self.tracker.open().collect();
+        open.sort_by_cached_key(|record| place(record));
+        let listed = open.iter().take(CONFLICTS_LISTED_MAX);
+        self.document
+            .read(|txn| listed.map(|record| self.describe(txn, record, locale)).collect())
+            .map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total: open.len() })
+    }
+
+    /// Resolves conflicts in one undo step. Of several lost values of one cell, only the first is restored,
+    /// and the others stay unresolved.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`] if there
+    /// are more than [`CONFLICTS_LISTED_MAX`], [`EditError::Broken`] if the document is broken.
+    pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<Edit, EditError> {
+        if ids.len() > CONFLICTS_LISTED_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
+        for id in ids {
+            let record =
+                RecordKey::parse(id).filter(|it| self.tracker.is_open(it)).ok_or(EditError::NoConflict)?;
+            if keep == ConflictSide::Current {
+                resolved.push(id.as_str());
+            } else if cells.insert((record.sheet.clone(), record.target.clone())) {
+                let deletions = self.deletions_over(&record.sheet, &record.target);
+                resolved.push(id.as_str());
+                restored.push((self.records.value(&record).cloned().unwrap_or(Any::Null), deletions, record));
+            }
+        }
+        let (mut edit, marks) = (self.begin(), self.records.resolved.clone());
+        let resolve = |txn: &mut TransactionMut<'_>, sheets: &MapRef| {
+            resolved.into_iter().for_each(|id| drop(marks.insert(txn, id, true)));
+            for (value, deletions, RecordKey { sheet, target, .. }) in restored {
+                for deletion in deletions {
+                    deletion.entry(txn, sheets, &sheet).and_then(|(map, key)| map.remove(txn, &key));
+                }
+                // Even an unchanged value needs a new record, because the old one is resolved.
+                target.entry(txn, sheets, &sheet).map(|(map, key)| map.insert(txn, key, value));
+            }
+        };
+        // In a restored sheet, the cell's row may turn out to be deleted too.
+        self.write_as(WriteKind::IntoDeleted, |document| document.change(&mut edit, resolve))?;
+        Ok(edit)
+    }
+
+    fn describe(&self, txn: &impl ReadTxn, record: &RecordKey, locale: &Locale) -> Conflict {
+        let RecordKey { sheet, target, batch } = record;
+        let format = self.locate(sheet, target).and_then(|(sheet, key)| sheet.number_format(key));
+        let typed = |value: Option<&Any>| match value.and_then(Cell::from_value) {
+            Some(Cell::Formula(stored)) => formula::show(&stored, &self.workbook, Some(sheet)),
+            other => other.map(|cell| cell.typed(format, locale)).unwrap_or_default(),
+        };
+        let side = |value, batch: Option<_>| AuthoredValue {
+            value: shorten(&typed(value)),
+            author: shorten(batch.map_or("", |batch| self.records.author(batch))),
+        };
+        let deletion = self.deletions_over(sheet, target).into_iter().next();
+        let current = deletion.is_none().then(|| target.read(txn, &self.sheets, sheet));
+        let mut rivals = self.records.of(sheet, deletion.as_ref().unwrap_or(target));
+        let rival = rivals.rfind(|(_, value)| {
+            current.as_ref().is_none_or(|current| current == as_rewrite(value).map_or(*value, |it| it.0))
+        });
+        let stored_name = || read::text(read::part(txn, &self.sheets, sheet)?.get(txn, key::NAME));
+        let name = self.workbook.sheet(sheet).map(|sheet| sheet.name().to_owned()).or_else(stored_name);
+        Conflict {
+            id: record.to_string(),
+            sheet: name.unwrap_or_default(),
+            cell: self.position_of(record).map(|at| at.name()),
+            deleted: deletion.as_ref().map(|deletion| match deletion {
+                Target::Row(_) => DeletedPart::Row,
+                Target::Column(_) => DeletedPart::Column,
+                Target::Sheet | Target::Cell(_) => DeletedPart::Sheet,
+            }),
+            lost: side(self.records.value(record), Some(*batch)),
+            current: side(current.as_ref(), rival.map(|(rival, _)| rival.batch)),
+        }
+    }
+
+    /// Returns the position that a record's cell has, or would have if it were restored.
+    fn position_of(&self, record: &RecordKey) -> Option<Position> {
+        let index = |lines: &Dimension, line: DimensionKey| {
+            Some(lines.span(line, lines.at(lines.len().checked_sub(1)?)?)?.0)
+        };
+        let (sheet, key) = self.locate(&record.sheet, &record.target)?;
+        Some(Position { row: index(sheet.rows(), key.row)?, col: index(sheet.cols(), key.col)? })
+    }
+}
+
+fn shorten(text: &str) -> String {
+    text.char_indices()
+        .nth(LISTED_CHARS_MAX)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}

@@ -1,0 +1,376 @@
+//! The records of writes in the Yjs document, and an index of them.
+//!
+//! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, target, value, …]`.
+//! Only its author inserts into a batch, and anyone can delete from it, so concurrent records never collide.
+//! The root `resolvedConflicts` has the [`RecordKey`] of each resolved conflict.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustidocs_document::roots::{CELL_WRITES, RESOLVED_CONFLICTS};
+use rustidocs_document::update::Update;
+use rustidocs_document::update::walk::{BlockKind, Id, Parent};
+use shared::protocol::state_vector::ClientId;
+use yrs::types::{Event, PathSegment};
+use yrs::{
+    Any, Array, ArrayPrelim, DeepObservable, Map, MapRef, Observable, Out, ReadTxn, TransactionMut, WriteTxn,
+};
+
+use super::Seen;
+use crate::document::read;
+use crate::edit::base36;
+use crate::{SheetId, key};
+
+/// The maximum number of records in a batch. A batch is reread whenever one of them is removed.
+const BATCH_RECORDS_MAX: usize = 64;
+
+/// The maximum number of cells in a small edit.
+pub(super) const SMALL_EDIT_CELLS: usize = 2;
+
+/// A Lamport time, and the replica that wrote the batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct BatchId {
+    pub(super) time: u64,
+    pub(super) client: ClientId,
+}
+
+/// What was written: a cell, or the deletion flag of a sheet, row or column.
+///
+/// - The record of an entered value is that value.
+/// - The record of a rewritten formula is `[formula, batches]`, with the batches whose formula it stands for.
+/// - The record of a deletion is `[batches, keys]`, with the batches whose values the user deleted knowingly,
+///   and the keys of a row's cells that lie beside a sort.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Target {
+    Sheet,
+    Row(Arc<str>),
+    Column(Arc<str>),
+    /// The key in the sheet's map `cells`.
+    Cell(Arc<str>),
+}
+
+/// Identifies a record.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RecordKey {
+    pub(super) sheet: SheetId,
+    pub(super) target: Target,
+    pub(super) batch: BatchId,
+}
+
+struct Batch {
+    sheet: SheetId,
+    author: Arc<str>,
+    /// In the order of the shared array.
+    targets: Vec<Target>,
+}
+
+/// Changes that the index has not read yet.
+#[derive(Default)]
+struct Stale {
+    batches: BTreeSet<BatchId>,
+    resolved: BTreeSet<RecordKey>,
+}
+
+/// All records of a document.
+pub(crate) struct Records {
+    root: MapRef,
+    pub(crate) resolved: MapRef,
+    values: BTreeMap<RecordKey, Any>,
+    batches: BTreeMap<BatchId, Batch>,
+    /// The time of each replica's latest batch.
+    latest: BTreeMap<ClientId, u64>,
+    stale: Arc<Mutex<Stale>>,
+}
+
+impl Records {
+    /// Starts to observe a document. The first [`Records::refresh`] reads the existing records.
+    pub(crate) fn observe(txn: &mut TransactionMut<'_>) -> Records {
+        let [root, resolved] = [CELL_WRITES, RESOLVED_CONFLICTS].map(|name| txn.get_or_insert_map(name));
+        let batches = root.keys(txn).filter_map(BatchId::parse).collect();
+        let stale = Arc::new(Mutex::new(Stale { batches, ..Stale::default() }));
+        let sink = stale.clone();
+        root.observe_deep(CELL_WRITES, move |txn, events| {
+            let batches = &mut sink.lock().batches;
+            for event in events.iter() {
+                match (event.path().front(), event) {
+                    (Some(PathSegment::Key(id)), _) => batches.extend(BatchId::parse(id)),
+                    (None, Event::Map(map)) => {
+                        batches.extend(map.keys(txn).keys().flat_map(|id| BatchId::parse(id)))
+                    }
+                    _ => {}
+                }
+            }
+        });
+        let sink = stale.clone();
+        resolved.observe(RESOLVED_CONFLICTS, move |txn, event| {
+            sink.lock().resolved.extend(event.keys(txn).keys().filter_map(|id| RecordKey::parse(id)));
+        });
+        let (values, batches, latest) = Default::default();
+        Records { root, resolved, values, batches, latest, stale }
+    }
+
+    /// Updates the index. Returns the targets whose records were added, removed, resolved or reopened.
+    pub(super) fn refresh(&mut self, txn: &impl ReadTxn) -> Vec<(SheetId, Target)> {
+        let Stale { batches, resolved } = std::mem::take(&mut *self.stale.lock());
+        let mut changed: Vec<_> = resolved.into_iter().map(|record| (record.sheet, record.target)).collect();
+        for id in batches {
+            let mut removed: BTreeSet<_> =
+                self.batches.remove(&id).iter().flat_map(|old| old.keys(id)).collect();
+            if let Some((batch, values)) = self.read_batch(txn, id) {
+                for (record, value) in
+                    batch.keys(id).zip(values).filter(|(record, _)| !removed.remove(record))
+                {
+                    changed.push((record.sheet.clone(), record.target.clone()));
+                    self.values.insert(record, value);
+                }
+                self.batches.insert(id, batch);
+                let latest = self.latest.entry(id.client).or_default();
+                *latest = id.time.max(*latest);
+            }
+            for record in removed {
+                self.values.remove(&record);
+                changed.push((record.sheet, record.target));
+            }
+        }
+        changed
+    }
+
+    fn read_batch(&self, txn: &impl ReadTxn, id: BatchId) -> Option<(Batch, Vec<Any>)> {
+        let Out::YArray(array) = self.root.get(txn, &id.to_string())? else { return None };
+        let mut items = array.iter(txn);
+        let mut pairs = std::iter::from_fn(|| match (items.next()?, items.next()?) {
+            (Out::Any(Any::String(first)), Out::Any(second)) => Some((first, second)),
+            _ => None,
+        });
+        let (sheet, Any::String(author)) = pairs.next()? else { return None };
+        let (targets, values) =
+            pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (Target::parse(target), value)).unzip();
+        Some((Batch { sheet, author, targets }, values))
+    }
+
+    /// Adds records of one sheet to the document, in batches that follow `last`.
+    pub(super) fn add(
+        &self,
+        txn: &mut TransactionMut<'_>,
+        last: &mut BatchId,
+        (sheet, author): (&str, &str),
+        records: &[(Target, Any)],
+    ) {
+        for records in records.chunks(BATCH_RECORDS_MAX) {
+            last.time = last.time.saturating_add(1);
+            let pairs =
+                records.iter().flat_map(|(target, value)| [Any::String(target.encode()), value.clone()]);
+            let array = self.root.insert(txn, last.to_string(), ArrayPrelim::default());
+            // Unlike a prefilled array, a range is stored as a single block.
+            array.insert_range(txn, 0, [sheet, author].map(Any::from).into_iter().chain(pairs));
+        }
+    }
+
+    /// Removes records from the document.
+    pub(super) fn remove(&self, txn: &mut TransactionMut<'_>, records: &BTreeSet<RecordKey>) {
+        for id in BTreeSet::from_iter(records.iter().map(|record| record.batch)) {
+            let keys = self.batches.get(&id).into_iter().flat_map(|batch| batch.keys(id));
+            let flags: Vec<bool> = keys.map(|record| records.contains(&record)).collect();
+            if !flags.contains(&false) {
+                self.root.remove(txn, &id.to_string());
+            } else if let Some(Out::YArray(array)) = self.root.get(txn, &id.to_string()) {
+                for (index, _) in flags.iter().enumerate().rev().filter(|(_, is_removed)| **is_removed) {
+                    array.remove_range(txn, 2 + 2 * index as u32, 2);
+                }
+            }
+        }
+        if self.resolved.keys(txn).next().is_some() {
+            records.iter().for_each(|record| drop(self.resolved.remove(txn, &record.to_string())));
+        }
+    }
+
+    /// Returns the records of a target, oldest first.
+    pub(super) fn of(
+        &self,
+        sheet: &SheetId,
+        target: &Target,
+    ) -> std::collections::btree_map::Range<'_, RecordKey, Any> {
+        self.values.range(RecordKey::all_of(sheet, target))
+    }
+
+    /// Returns the targets of a sheet's records in order, beginning with `first`.
+    pub(super) fn targets_from(&self, sheet: &SheetId, first: Target) -> impl Iterator<Item = &Target> {
+        let records = self.values.range(RecordKey::all_of(sheet, &first).into_inner().0..);
+        records.map_while(move |(record, _)| (record.sheet == *sheet).then_some(&record.target))
+    }
+
+    pub(super) fn value(&self, record: &RecordKey) -> Option<&Any> {
+        self.values.get(record)
+    }
+
+    pub(super) fn author(&self, batch: BatchId) -> &str {
+        self.batches.get(&batch).map_or("", |batch| &batch.author)
+    }
+
+    /// Returns true if the record was resolved or reopened since the last [`Records::refresh`].
+    pub(super) fn is_being_resolved(&self, record: &RecordKey) -> bool {
+        self.stale.lock().resolved.contains(record)
+    }
+
+    /// Returns the time that the next batch of a replica must follow.
+    pub(super) fn time(&self, client: ClientId) -> u64 {
+        // A faulty peer must not exhaust the clock.
+        let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);
+        others.max(self.latest.get(&client).copied().unwrap_or(0))
+    }
+
+    pub(super) fn seen(&self) -> Seen {
+        Seen::of(&self.latest)
+    }
+}
+
+impl Batch {
+    fn keys(&self, batch: BatchId) -> impl Iterator<Item = RecordKey> {
+        self.targets.iter().map(move |target| RecordKey {
+            sheet: self.sheet.clone(),
+            target: target.clone(),
+            batch,
+        })
+    }
+}
+
+/// Estimates whether an update replaces or clears more than two cells or other entries. Its deletions do not
+/// say what they hit, so those of records are told apart by the records that it adds.
+pub fn removes_many_cells(update: &Update<'_>) -> bool {
+    // The last record of a batch takes the array and its header with it.
+    const RECORD_CLOCKS: usize = 5;
+    let deleted: usize = update.deletes.iter().map(|delete| delete.len as usize).sum();
+    if deleted > SMALL_EDIT_CELLS * (1 + RECORD_CLOCKS) {
+        return true;
+    }
+    let is_deleted = |id: Id| {
+        update
+            .deletes
+            .iter()
+            .any(|it| it.id.client == id.client && (it.id.clock..it.end()).contains(&id.clock))
+    };
+    let (mut replaced, mut recorded) = (0, 0);
+    for [block, next] in update.blocks.array_windows() {
+        match block.kind {
+            BlockKind::Item { parent: Parent::Root(CELL_WRITES), .. } => {
+                recorded += (next.len as usize / 2).saturating_sub(1)
+            }
+            BlockKind::Item { origin: Some(origin), .. } => replaced += usize::from(is_deleted(origin)),
+            _ => {}
+        }
+    }
+    let removed_records = if recorded <= SMALL_EDIT_CELLS { recorded } else { replaced };
+    replaced.max(deleted.saturating_sub(removed_records * RECORD_CLOCKS)) > SMALL_EDIT_CELLS
+}
+
+/// Splits the record of a rewritten formula into the formula and the list of batches.
+pub(super) fn as_rewrite(record: &Any) -> Option<(&Any, &Any)> {
+    let Any::Array(parts) = record else { return None };
+    parts.first().zip(parts.get(1))
+}
+
+pub(super) fn as_text(value: &Any) -> Option<&str> {
+    if let Any::String(text) = value { Some(text) } else { None }
+}
+
+impl BatchId {
+    /// Encodes batches that are in ascending order.
+    pub(super) fn list(batches: impl Iterator<Item = BatchId>) -> Any {
+        Any::Array(batches.map(|id| id.to_string().into()).collect())
+    }
+
+    pub(super) fn is_in(self, list: &Any) -> bool {
+        matches!(list, Any::Array(ids) if ids.binary_search_by_key(&Some(self), |id| BatchId::parse(as_text(id)?)).is_ok())
+    }
+
+    pub(super) fn parse(text: &str) -> Option<BatchId> {
+        let (time, client) = text.split_once('-')?;
+        Some(BatchId {
+            time: u64::from_str_radix(time, 36).ok()?,
+            client: u64::from_str_radix(client, 36).ok()?,
+        })
+    }
+}
+
+impl fmt::Display for BatchId {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}-{}", base36(self.time), base36(self.client))
+    }
+}
+
+impl Target {
+    /// Parses the notation that the keys of styles use.
+    fn parse(text: Arc<str>) -> Target {
+        match text.split_once(':') {
+            Some((read::ALL, read::ALL)) => Target::Sheet,
+            Some((row, read::ALL)) => Target::Row(row.into()),
+            Some((read::ALL, column)) => Target::Column(column.into()),
+            _ => Target::Cell(text),
+        }
+    }
+
+    fn encode(&self) -> Arc<str> {
+        match self {
+            Target::Sheet => "*:*".into(),
+            Target::Row(id) => format!("{id}:*").into(),
+            Target::Column(id) => format!("*:{id}").into(),
+            Target::Cell(key) => key.clone(),
+        }
+    }
+
+    pub(super) fn is_cell(&self) -> bool {
+        matches!(self, Target::Cell(_))
+    }
+
+    /// Returns the shared map that holds the target, and its key there.
+    pub(super) fn entry(
+        &self,
+        txn: &impl ReadTxn,
+        sheets: &MapRef,
+        sheet: &str,
+    ) -> Option<(MapRef, Arc<str>)> {
+        let sheet = read::part(txn, sheets, sheet)?;
+        let flag = |id| format!("{id}/{}", key::DELETED).into();
+        Some(match self {
+            Target::Sheet => (sheet, key::DELETED.into()),
+            Target::Row(id) => (read::part(txn, &sheet, key::ROW_ATTRIBUTES)?, flag(id)),
+            Target::Column(id) => (read::part(txn, &sheet, key::COL_ATTRIBUTES)?, flag(id)),
+            Target::Cell(key) => (read::part(txn, &sheet, key::CELLS)?, key.clone()),
+        })
+    }
+
+    /// Returns the current value of the target, or null.
+    pub(super) fn read(&self, txn: &impl ReadTxn, sheets: &MapRef, sheet: &str) -> Any {
+        match self.entry(txn, sheets, sheet).and_then(|(map, key)| map.get(txn, &key)) {
+            Some(Out::Any(value)) => value,
+            _ => Any::Null,
+        }
+    }
+}
+
+impl RecordKey {
+    pub(super) fn parse(id: &str) -> Option<RecordKey> {
+        let (batch, rest) = id.split_once('/')?;
+        let (sheet, target) = rest.split_once('/')?;
+        let (batch, target) = (BatchId::parse(batch)?, Target::parse(target.into()));
+        Some(RecordKey { sheet: sheet.into(), target, batch }).filter(|record| record.to_string() == id)
+    }
+
+    /// Returns the range that contains all records of a target.
+    pub(super) fn all_of(sheet: &SheetId, target: &Target) -> std::ops::RangeInclusive<RecordKey> {
+        let end = |limit| RecordKey {
+            sheet: sheet.clone(),
+            target: target.clone(),
+            batch: BatchId { time: limit, client: limit },
+        };
+        end(0)..=end(u64::MAX)
+    }
+}
+
+impl fmt::Display for RecordKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}/{}/{}", self.batch, self.sheet, self.target.encode())
+    }
+}
