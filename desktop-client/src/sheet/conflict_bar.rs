@@ -14,6 +14,9 @@ use crate::ui::narrow::wrapping;
 /// The maximum length of a value on a button, in characters.
 const LABEL_CHARS_MAX: usize = 12;
 
+/// If a sentence gets less room than this, in characters, its buttons move to the next line.
+const SENTENCE_CHARS_MIN: i32 = 36;
+
 /// The height from which the list scrolls, in pixels.
 const LIST_HEIGHT_MAX: i32 = 120;
 
@@ -38,11 +41,9 @@ pub(super) struct ConflictBar {
 
 impl ConflictBar {
     pub(super) fn new() -> ConflictBar {
-        let title =
-            gtk::Label::builder().css_classes(["heading"]).hexpand(true).xalign(0.0).wrap(true).build();
-        let (header, bulk) = (gtk::Box::default(), adw::Bin::builder().visible(false).build());
-        header.append(&title);
-        header.append(&bulk);
+        let title = gtk::Label::builder().css_classes(["heading"]).hexpand(true).xalign(0.0).build();
+        let bulk = adw::Bin::builder().visible(false).build();
+        let header = wrapping([title.clone().upcast::<gtk::Widget>(), bulk.clone().upcast()]);
         let list = gtk::ScrolledWindow::builder()
             .hscrollbar_policy(gtk::PolicyType::Never)
             .overlay_scrolling(false)
@@ -77,32 +78,34 @@ impl ConflictBar {
         let button = |label: &str, event: ConflictEvent| {
             let button =
                 gtk::Button::builder().label(label).valign(gtk::Align::Center).focus_on_click(false).build();
+            button
+                .child()
+                .and_downcast::<gtk::Label>()
+                .inspect(|it| it.set_ellipsize(pango::EllipsizeMode::Middle));
             let on_click = on_click.clone();
             button.connect_clicked(move |_| on_click(event.clone()));
             button
         };
         let sides = |ids: Vec<String>, restore: String, keep: String| {
-            let restore = button(&restore, ConflictEvent::Resolve(ids.clone(), ConflictSide::Lost));
-            wrapping([restore, button(&keep, ConflictEvent::Resolve(ids, ConflictSide::Current))])
+            let buttons = gtk::Box::builder().spacing(6).build();
+            buttons.append(&button(&restore, ConflictEvent::Resolve(ids.clone(), ConflictSide::Lost)));
+            buttons.append(&button(&keep, ConflictEvent::Resolve(ids, ConflictSide::Current)));
+            buttons
         };
         let rows = gtk::Box::new(gtk::Orientation::Vertical, 4);
         for conflict @ Conflict { id, cell, lost, current, .. } in &state.conflicts {
             let place = button(&address(conflict), ConflictEvent::Go(address(conflict)));
             place.add_css_class("flat");
             place.set_sensitive(cell.is_some());
-            place
-                .child()
-                .and_downcast::<gtk::Label>()
-                .inspect(|it| it.set_ellipsize(pango::EllipsizeMode::Start));
             let sentence = sentence(conflict);
             let text = gtk::Label::builder()
                 .label(&sentence)
                 .tooltip_text(&sentence)
-                .hexpand(true)
                 .xalign(0.0)
+                .hexpand(true)
                 .single_line_mode(true)
+                .max_width_chars(SENTENCE_CHARS_MIN)
                 .ellipsize(pango::EllipsizeMode::End)
-                .max_width_chars(1)
                 .build();
             let keep = match current.value.as_str() {
                 "" => tr("Discard").to_owned(),
@@ -111,11 +114,7 @@ impl ConflictBar {
             let buttons =
                 sides(vec![id.clone()], tr!("Restore “{value}”", value = shorten(&lost.value)), keep);
             self.bulk.bind_property("visible", &buttons, "visible").sync_create().build();
-            let row = gtk::Box::builder().spacing(8).build();
-            row.append(&place);
-            row.append(&text);
-            row.append(&buttons);
-            rows.append(&row);
+            rows.append(&wrapping([place.upcast::<gtk::Widget>(), text.upcast(), buttons.upcast()]));
         }
         self.list.set_child(Some(&rows));
         let (count, ids) = (state.conflicts.len(), state.conflicts.into_iter().map(|it| it.id).collect());

@@ -52,7 +52,13 @@ impl Draft {
     pub fn is_in_reference(text: &str, caret: usize, workbook: &Workbook, home: &str) -> bool {
         let caret: usize = text.chars().take(caret).map(char::len_utf8).sum();
         let references = formula::references::marks(text, workbook, home);
-        references.iter().any(|reference| reference.text.start < caret && caret <= reference.text.end)
+        // The second corner of `B2:B` has no row yet.
+        let is_corner =
+            |rest: &str| !rest.is_empty() && rest.chars().all(|it| it.is_ascii_alphabetic() || it == '$');
+        references.iter().map(|reference| &reference.text).any(|at| {
+            at.start < caret
+                && (caret <= at.end || text[at.end..caret].strip_prefix(':').is_some_and(is_corner))
+        })
     }
 
     /// Returns true if the formula names cells by their addresses.

@@ -309,6 +309,8 @@ impl Driver {
     fn link_lost(&mut self) {
         self.connection = None;
         self.to_server = None;
+        // Offline edits build on everything so far. After a crash, an older copy could not show them.
+        self.copy_at = self.copy_at.map(|_| Instant::now());
         // A server that refuses edits still accepts each new connection at first. So only a connection that
         // held is a good sign.
         if self.link_since.take().is_some_and(|since| self.backoff.held(since.elapsed())) {

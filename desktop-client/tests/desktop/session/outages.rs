@@ -57,6 +57,8 @@ fn unsaved_edits_survive_restarts_and_are_delivered_in_the_background() {
     ana.wait_saved();
     backend.service.kill();
     ana.wait_banner(OFFLINE);
+    // A session that starts now finds what a crash would leave behind.
+    Client::text(&backend, "Ana", "notes").wait_text("saved ");
     ana.insert(6, "unsaved");
     ana.wait_label("7 changes not saved");
     drop(ana);

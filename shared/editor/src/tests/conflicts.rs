@@ -93,7 +93,7 @@ fn conflict_names_the_place_the_values_and_the_authors_until_it_is_resolved() {
             assert_eq!(users[user].run(again), Err(EditError::NoConflict.into()));
             users[user].run(json!({"do": "undo"})).unwrap();
             synchronize(&mut users);
-            assert_eq!(users[0].lost(), [conflict.lost.value.clone()].into(), "{deleted:?}: undo of {keep}");
+            assert_eq!(users[0].conflicts(), std::slice::from_ref(conflict), "{deleted:?}: undo of {keep}");
         }
     }
 }
@@ -164,6 +164,18 @@ fn rewritten_formula_is_not_an_entered_value() {
         users[1].run(command).unwrap();
         synchronize(&mut users);
         assert_eq!(Vec::from_iter(users[0].lost()), expected);
+    }
+}
+
+#[test]
+fn conflict_survives_later_writes_by_both_authors() {
+    let mut users = ana_and_ben();
+    for texts in [["lost", "won"], ["", ""], ["again", "again"]] {
+        for (user, text) in users.iter_mut().zip(texts) {
+            user.run(json!({"do": "type", "at": "B2", "text": text})).unwrap();
+        }
+        synchronize(&mut users);
+        assert_eq!(Vec::from_iter(users[0].lost()), ["lost"]);
     }
 }
 

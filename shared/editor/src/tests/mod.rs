@@ -174,6 +174,8 @@ fn a_formula_means_the_cells_that_its_author_saw() {
     let draft = Draft::new("=SUM(A9,\"A1", &[7], &seen, &home).unwrap();
     assert!(draft.has_addresses() && !Draft::new("=1+\"A1\"", &[], &seen, &home).unwrap().has_addresses());
     assert_eq!(draft.follow(fixture.document.workbook()), None);
+    let is_typing = |text: &str| Draft::is_in_reference(text, text.len(), &seen, &home);
+    assert_eq!(["=A1", "=SUM(B2:B", "=A1+", "=A1*2"].map(is_typing), [true, true, false, false]);
     assert_eq!(seen.layout_id(), fixture.document.workbook().layout_id());
 
     fixture.run(json!({"do": "type", "at": "B9", "text": "x"})).unwrap();

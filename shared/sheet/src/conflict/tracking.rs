@@ -18,12 +18,17 @@ const RECORDED_CELLS_MAX: usize = 100_000;
 /// The number of concurrent deletions or rewrites of one target that are examined.
 const CONCURRENT_MAX: usize = 16;
 
+/// The number of replaced values whose authors are remembered for undo.
+const REPLACED_MAX: usize = 4_096;
+
 /// The meaning of a local write.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum WriteKind {
     /// A new value. Undo and restoring a version can also write into deleted cells, which is no conflict.
     #[default]
     Entry,
+    /// A value that undo brings back.
+    Undo,
     /// A new value that the user expects to see even if its cell is deleted.
     IntoDeleted,
     /// A formula that means the same as before.
@@ -48,6 +53,8 @@ pub(crate) struct Tracker {
     writer: String,
     seen: Option<Seen>,
     kind: WriteKind,
+    /// The last value that this replica replaced in each target, with its author.
+    replaced: BTreeMap<(SheetId, Target), (Any, String)>,
     /// The user who wrote this replica's batches after each time.
     turns: BTreeMap<u64, (AuthorId, String)>,
 }
@@ -119,14 +126,25 @@ impl SheetDocument {
             BatchId { time: self.records.time(self.document.client()), client: self.document.client() };
         self.tracker.begin_turn(last.time, self.undo_stacks.lock().author);
         let mut replaced = BTreeSet::new();
-        let added: Vec<_> = self
-            .document
-            .read(|txn| written.iter().map(|it| self.new_records(txn, it, &mut replaced)).collect())?;
-        let ((), update) = self.without_undo(|SheetDocument { document, records, tracker, .. }| {
+        let mut added = BTreeMap::<_, Vec<_>>::new();
+        for written @ Written { sheet, .. } in written {
+            for (target, value) in self.document.read(|txn| self.new_records(txn, written, &mut replaced))? {
+                let author = self.author_of(sheet, &target, &value).to_owned();
+                added.entry((sheet, author)).or_default().push((target, value));
+            }
+        }
+        if self.tracker.replaced.len() + replaced.len() > REPLACED_MAX {
+            self.tracker.replaced.clear();
+        }
+        self.tracker.replaced.extend(replaced.iter().take(REPLACED_MAX).filter_map(|record| {
+            let old = (self.records.value(record)?.clone(), self.records.author(record.batch).to_owned());
+            Some(((record.sheet.clone(), record.target.clone()), old))
+        }));
+        let ((), update) = self.without_undo(|SheetDocument { document, records, .. }| {
             document.edit(|txn| {
                 records.remove(txn, &replaced);
-                for (written, added) in written.iter().zip(&added) {
-                    records.add(txn, &mut last, (&written.sheet, &tracker.writer), added);
+                for ((sheet, author), added) in &added {
+                    records.add(txn, &mut last, (sheet, author), added);
                 }
             })
         })?;
@@ -169,7 +187,7 @@ impl SheetDocument {
                 _ if !is_recorded && rivals.is_empty() => continue,
                 // This is a rival for concurrent values, but cannot be lost itself.
                 value
-                    if self.tracker.kind == WriteKind::Entry
+                    if self.tracker.kind != WriteKind::IntoDeleted
                         && !self.deletions_over(sheet, target).is_empty() =>
                 {
                     Any::Array([value, BatchId::list(std::iter::empty())].into())
@@ -197,9 +215,27 @@ impl SheetDocument {
     fn may_discard(&self, record: &RecordKey) -> bool {
         let (tracker, batch) = (&self.tracker, record.batch);
         let is_own = || batch.client == self.document.client() && tracker.is_own(batch.time);
-        let is_seen = !tracker.is_open(record) && tracker.has_seen(batch);
+        // A conflict stays until it is resolved, unless its author goes on typing into the deleted cell.
+        let is_corrected = || {
+            tracker.kind == WriteKind::IntoDeleted
+                && is_own()
+                && !self.deletions_over(&record.sheet, &record.target).is_empty()
+        };
         // Undo must be able to reopen a conflict.
-        (is_seen || is_own()) && !self.records.is_being_resolved(record)
+        !self.records.is_being_resolved(record)
+            && if tracker.is_open(record) { is_corrected() } else { tracker.has_seen(batch) || is_own() }
+    }
+
+    /// Returns the author of a new record. Undo brings back the work of whoever wrote there before.
+    fn author_of(&self, sheet: &SheetId, target: &Target, value: &Any) -> &str {
+        if self.tracker.kind != WriteKind::Undo || *value == Any::Null {
+            return &self.tracker.writer;
+        }
+        match self.tracker.replaced.get(&(sheet.clone(), target.clone())) {
+            Some((old, author)) if old == value || !target.is_cell() => author,
+            _ if target.is_cell() => "",
+            _ => &self.tracker.writer,
+        }
     }
 
     /// Updates the conflicts after a transaction, and adds [`Change::Conflicts`] if their list may differ.

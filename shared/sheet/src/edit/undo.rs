@@ -17,6 +17,7 @@ use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 use super::cells::shared_key;
 use super::dimensions::{DELETED, order};
 use super::{Axis, EditError};
+use crate::conflict::WriteKind;
 use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
@@ -29,7 +30,7 @@ impl SheetDocument {
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn undo(&mut self) -> Result<Edit, Broken> {
-        self.go(Direction::Undo)
+        self.write_as(WriteKind::Undo, |document| document.go(Direction::Undo))
     }
 
     /// Redoes the last undone edit.

@@ -49,7 +49,11 @@ export class ConflictBar {
     return h(
       'li',
       {},
-      h('button', { type: 'button', class: 'conflict-cell', disabled: cell === null, onclick: () => this.on.go(address) }, address),
+      h(
+        'button',
+        { type: 'button', class: 'conflict-cell', disabled: cell === null, onclick: () => this.on.go(address) },
+        address,
+      ),
       h('span', {}, sentence),
       this.buttons([id], messages.restore(shorten(lost.value)), keep),
     )
