@@ -132,7 +132,7 @@ impl SheetDocument {
         }
         let (mut edit, marks) = (self.begin(), self.records.resolved.clone());
         let resolve = |txn: &mut TransactionMut<'_>, sheets: &MapRef| {
-            resolved.into_iter().for_each(|id| drop(marks.insert(txn, id, true)));
+            resolved.into_iter().for_each(|id| _ = marks.insert(txn, id, true));
             for (value, deletions, RecordKey { sheet, target, .. }) in restored {
                 for deletion in deletions {
                     deletion.entry(txn, sheets, &sheet).and_then(|(map, key)| map.remove(txn, &key));
