@@ -229,12 +229,16 @@ fn typed_formulas_are_stored_and_calculated() {
 fn a_value_above_a_total_is_counted_and_reported_however_it_is_entered() {
     for command in [
         json!({"do": "type", "at": "A4", "text": "40"}),
+        json!({"do": "paste", "range": "A4", "text": "40.0"}),
+        // This one moves the cell that is cut below.
         json!({"do": "paste", "range": "A4", "text": "40"}),
         json!({"do": "set_values", "range": "A4", "values": [[40]]}),
         json!({"do": "set_values", "range": "A4", "values": [["40"]]}),
     ] {
-        let mut fixture = Fixture::with("10\n20\n30\n=SUM(A1:A3)");
+        let mut fixture = Fixture::with("10\t\t40\n20\n30\n=SUM(A1:A3)");
         fixture.run(json!({"do": "insert", "range": "A4", "axis": "rows"})).unwrap();
+        let cut = fixture.run(json!({"do": "copy", "range": "C1", "cut": true})).unwrap();
+        assert_eq!(cut.copied.unwrap().text, "40");
         assert_eq!(fixture.run(command.clone()).unwrap().notices, [Notice::Extended(at("A5"))], "{command}");
         assert_eq!(fixture.typed("A5"), "=SUM(A1:A4)", "{command}");
         fixture.run(json!({"do": "undo"})).unwrap();

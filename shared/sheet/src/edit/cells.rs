@@ -286,10 +286,21 @@ impl SheetDocument {
         let (new, replaced): (BTreeSet<Position>, _) =
             contents.iter().map(|(at, _)| *at).partition(|at| here.cell_at(at.row, at.col).is_none());
         self.put_contents(edit, sheet, contents)?;
+        self.extend_totals(edit, sheet, &new, &replaced)
+    }
+
+    /// Extends the totals below `new` cells to include them, except totals that the same edit has `replaced`.
+    pub(super) fn extend_totals(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        new: &BTreeSet<Position>,
+        replaced: &BTreeSet<Position>,
+    ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let filled = new.iter().filter(|at| here.cell_at(at.row, at.col).is_some());
         let totals = filled.flat_map(|entry| {
-            self.workbook.totals_to_extend(here, *entry, &new).into_iter().map(|total| (total, entry.row))
+            self.workbook.totals_to_extend(here, *entry, new).into_iter().map(|total| (total, entry.row))
         });
         // The entries are in ascending order, so the lowest one above each total remains.
         let totals: BTreeMap<Position, usize> = totals.filter(|(at, _)| !replaced.contains(at)).collect();

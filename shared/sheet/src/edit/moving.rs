@@ -200,6 +200,7 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
 
+        let (new, replaced) = filled.iter().partition(|at| into.cell_at(at.row, at.col).is_none());
         let (merged, merges) = cut.merges(from, to);
         self.undo_stacks.lock().moved();
         self.unmerge_those(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
@@ -230,6 +231,7 @@ impl SheetDocument {
                 }
             })?;
         }
+        self.extend_totals(&mut edit, sheet, &new, &replaced)?;
         Ok(edit)
     }
 
