@@ -365,10 +365,14 @@ impl Repair<'_> {
             return;
         }
         let between = self.document.visible().slice(first.opener.end..second.opener.start);
+        // A link moves out together with the formats that its author put around it.
+        let is_wrapped_link = second.mark == LINK
+            && run(&between, "*~") == between.len()
+            && self.document.author(first.opener.end) == self.document.author(second.opener.start);
         // Inline code cannot contain formats, and a link's author may still be typing its address.
         if closers.is_some() && first.mark != "`" && second.mark != LINK {
             self.relocate(&second.closer, first.closer.start);
-        } else if line_mark(&between, 0..between.len()).len() == between.len() {
+        } else if is_wrapped_link || line_mark(&between, 0..between.len()).len() == between.len() {
             self.relocate(&second.opener, first.opener.start);
         } else if closers.is_some_and(|at| self.collides(at, false)) {
             self.remove(if second.mark == LINK { first } else { second });

@@ -269,9 +269,14 @@ class Repair {
     if (first.closer.from > second.closer.from || canCross) return
     if (this.history.author(first.opener.from) === this.history.author(second.opener.from)) return
     const between = this.doc.sliceString(first.opener.to, second.opener.from)
+    // A link moves out together with the formats that its author put around it.
+    const isWrappedLink =
+      second.mark === LINK &&
+      /^[*~]*$/.test(between) &&
+      this.history.author(first.opener.to) === this.history.author(second.opener.from)
     // Inline code cannot contain formats, and a link's author may still be typing its address.
     if (closers && first.mark !== '`' && second.mark !== LINK) this.relocate(second.closer, first.closer.from)
-    else if (markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
+    else if (isWrappedLink || markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
     else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
     else if (/^[*~]/.test(second.mark) && first.mark[0] !== '`' && this.history.isOwn(second.opener.from)) {
       const { from, to } = first.closer

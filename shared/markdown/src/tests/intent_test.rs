@@ -308,6 +308,11 @@ fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
         ("a b c", vec![over(0, 3, "bold", ""), over(2, 5, "strike", "")], "**a ~~b~~** ~~c~~"),
         ("a", vec![over(0, 1, "bold", ""), over(0, 1, "strike", "")], "**~~a~~**"),
         (
+            "a",
+            vec![over(0, 1, "bold", ""), [over(0, 1, "strike", ""), over(2, 3, "link", "")].concat()],
+            "~~[**a**](https://)~~",
+        ),
+        (
             "|a|b|\n|-|-|\n|-|-|",
             vec![vec![at(1, "columnRight", "")], vec![at(15, "enter", "c")]],
             "|a|  |b|\n|-| --- |-|\n|-|  |-|\n|  |  | c |",
