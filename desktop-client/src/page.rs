@@ -33,6 +33,8 @@ pub enum PageInput {
     Place(serde_json::Value),
     /// The first content of the document has come.
     Arrived,
+    /// Whether the following updates are live, rather than those that were missed while offline.
+    Online(bool),
     /// Takes the keyboard focus. The page answers with [`PageOutput::TakesKeys`], now or when it is ready.
     Focus,
 }

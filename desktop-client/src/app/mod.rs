@@ -24,6 +24,7 @@ use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
 use crate::session::memory::{Last, Memory};
 use crate::session::replica::{Broken, SheetReplica, TextReplica};
+use crate::session::status::Connection;
 use crate::session::status::Status;
 use crate::session::url::PageAddress;
 use crate::session::{
@@ -471,6 +472,7 @@ impl App {
             self.window.other_roots.show(list);
         }
         if let Some(status) = news.status {
+            open.page.emit(PageInput::Online(status.connection == Connection::Online));
             if status.is_unavailable || open.status.is_unavailable {
                 self.window.show_availability(&status);
             }

@@ -15,12 +15,13 @@ pub struct Outgoing {
     handle: DocumentHandle,
     held: RefCell<Vec<Bytes>>,
     ended: Cell<bool>,
+    is_batching: Cell<bool>,
 }
 
 impl Outgoing {
     /// An empty queue for this document.
     pub fn new(handle: DocumentHandle) -> Outgoing {
-        Outgoing { handle, held: RefCell::default(), ended: Cell::new(false) }
+        Outgoing { handle, held: RefCell::default(), ended: Cell::new(false), is_batching: Cell::new(false) }
     }
 
     /// The handle of the document.
@@ -32,9 +33,17 @@ impl Outgoing {
     pub fn push(&self, update: Bytes) {
         self.held.borrow_mut().push(update);
         let held = self.held.borrow().len();
-        if held == 1 || held > HELD_MAX {
+        if held == 1 && !self.is_batching.get() || held > HELD_MAX {
             self.retry();
         }
+    }
+
+    /// Hands over everything that `edit` pushes as one update.
+    pub fn batch(&self, edit: impl FnOnce()) {
+        self.is_batching.set(true);
+        edit();
+        self.is_batching.set(false);
+        self.retry();
     }
 
     /// Hands over the edits that wait. Several edits are merged into one update.

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use adw::prelude::*;
 use gtk::pango;
 use relm4::{adw, gtk};
+use rustidocs_sheet::Axis;
 use rustidocs_sheet::conflict::{Conflict, ConflictSide, Conflicts, DeletedPart};
 use rustidocs_sheet::formula::convert::push_sheet_name;
 
@@ -93,7 +94,7 @@ impl ConflictBar {
             buttons
         };
         let rows = gtk::Box::new(gtk::Orientation::Vertical, 4);
-        for conflict @ Conflict { id, cell, lost, current, .. } in &state.conflicts {
+        for conflict @ Conflict { id, cell, moved, lost, current, .. } in &state.conflicts {
             let place = button(&address(conflict), ConflictEvent::Go(address(conflict)));
             place.add_css_class("flat");
             place.set_sensitive(cell.is_some());
@@ -107,12 +108,15 @@ impl ConflictBar {
                 .max_width_chars(SENTENCE_CHARS_MIN)
                 .ellipsize(pango::EllipsizeMode::End)
                 .build();
+            let is_notice = moved.is_some() && lost.value.is_empty();
             let keep = match current.value.as_str() {
+                "" if is_notice => tr("Dismiss").to_owned(),
                 "" => tr("Discard").to_owned(),
                 value => tr!("Keep “{value}”", value = shorten(value)),
             };
             let buttons =
                 sides(vec![id.clone()], tr!("Restore “{value}”", value = shorten(&lost.value)), keep);
+            buttons.first_child().inspect(|restore| restore.set_visible(!is_notice));
             self.bulk.bind_property("visible", &buttons, "visible").sync_create().build();
             rows.append(&wrapping([place.upcast::<gtk::Widget>(), text.upcast(), buttons.upcast()]));
         }
@@ -133,11 +137,20 @@ fn address(Conflict { sheet, cell, .. }: &Conflict) -> String {
     address + cell
 }
 
-fn sentence(Conflict { deleted, lost, current, .. }: &Conflict) -> String {
+fn sentence(Conflict { deleted, moved, lost, current, .. }: &Conflict) -> String {
     let message = match deleted {
         Some(DeletedPart::Row) => tr("{author} entered “{lost}”, and {other} deleted the row."),
         Some(DeletedPart::Column) => tr("{author} entered “{lost}”, and {other} deleted the column."),
         Some(DeletedPart::Sheet) => tr("{author} entered “{lost}”, and {other} deleted the sheet."),
+        None if moved.is_some() && !lost.value.is_empty() => {
+            tr("{other} moved cells at the same time, so the range is {current} instead of {lost}.")
+        }
+        None if *moved == Some(Axis::Row) => {
+            tr("{other} moved rows while someone was editing here. Check your totals.")
+        }
+        None if moved.is_some() => {
+            tr("{other} moved columns while someone was editing here. Check your totals.")
+        }
         None if current.value.is_empty() => tr("{author} entered “{lost}”, and {other} cleared the cell."),
         None => tr("{author} entered “{lost}”, and {other} entered “{current}”."),
     };

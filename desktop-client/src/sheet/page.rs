@@ -150,6 +150,7 @@ impl Component for SheetPage {
             PageInput::Redo => self.binding.redo(),
             PageInput::Find => self.find.open(None),
             PageInput::Place(place) => self.place.set(Some(place)),
+            PageInput::Online(_) => {}
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.binding.focus_typing();

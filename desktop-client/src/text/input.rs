@@ -14,7 +14,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::VisibleText;
-use rustidocs_markdown::{Splice, fit_to_table};
+use rustidocs_markdown::{Splice, fit_to_table, follow_cell};
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 
@@ -30,7 +30,7 @@ pub(super) struct Input {
     replica: RefCell<TextReplica>,
     /// The document, for requests about it.
     pub(super) handle: DocumentHandle,
-    outgoing: Outgoing,
+    pub(super) outgoing: Outgoing,
     restart: Restart,
     edited: Box<dyn Fn()>,
     /// True while the view hides the pipes of tables, so that typing must not break them.
@@ -43,6 +43,8 @@ pub(super) struct Input {
     failed: Cell<bool>,
     /// True after a text was refused because the document has no room for it.
     too_long: Cell<bool>,
+    /// True after a change from the replica has deleted a pipe, and so perhaps a table cell.
+    lost_pipe: Cell<bool>,
 }
 
 /// Longest text of a page, bytes. The rest of a document's size is for the data of its edits.
@@ -68,6 +70,7 @@ impl Input {
             composing: Cell::new(false),
             failed: Cell::new(false),
             too_long: Cell::new(false),
+            lost_pipe: Cell::new(false),
         });
         buffer.connect_insert_text(glib::clone!(
             #[weak]
@@ -168,11 +171,32 @@ impl Input {
     }
 
     /// Repairs Markdown markup that has just collided, and publishes the repair.
-    pub(super) fn repair(&self) {
-        let repaired = self.replica.borrow_mut().repair();
+    pub(super) fn repair(&self, is_reconnect: bool) {
+        let repaired = self.replica.borrow_mut().repair(is_reconnect);
         let Ok(Undone { changes, update }) = repaired else { return self.failed.set(true) };
         self.show(&changes);
         update.into_iter().for_each(|update| self.outgoing.push(update));
+    }
+
+    /// Keeps the selection in its table cell if `receive` moves or deletes cells.
+    pub(super) fn keep_cell(&self, receive: impl FnOnce()) {
+        let selection = |text: &VisibleText| {
+            let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
+            marks.map(|mark| text.byte_of(position(self.buffer.iter_at_mark(&mark).offset())))
+        };
+        let before = self.text();
+        let from = selection(&before);
+        self.lost_pipe.set(false);
+        receive();
+        if self.lost_pipe.get() && !self.has_failed() {
+            let text = self.text();
+            let (old, new, to) = (before.to_string(), text.to_string(), selection(&text));
+            let place = |at| self.buffer.iter_at_offset(offset(text.scalar_of_byte(at)));
+            if let [Some(head), Some(anchor)] = [0, 1].map(|end| follow_cell(&old, from[end], &new, to[end]))
+            {
+                self.buffer.select_range(&place(head), &place(anchor));
+            }
+        }
     }
 
     /// Applies updates of others, and shows them.
@@ -315,6 +339,7 @@ impl Input {
                 Change::Delete { at, chars } => {
                     let mut start = self.buffer.iter_at_offset(offset(*at));
                     let mut end = self.buffer.iter_at_offset(offset(at + chars));
+                    self.lost_pipe.update(|lost| lost || start.slice(&end).contains('|'));
                     self.buffer.delete(&mut start, &mut end);
                 }
             }

@@ -78,7 +78,7 @@ fn a_command_is_one_update_and_its_collision_is_repaired_for_everyone() {
         fixture.input.run_command(&[Splice { chars: 0..2, text: "## ".into() }]);
         assert_eq!(fixture.tells(), 1);
         fixture.hears();
-        fixture.input.repair();
+        fixture.input.repair(false);
         fixture.tells();
         assert_eq!([fixture.seen(), fixture.ben.visible().to_string()], ["## Title"; 2]);
     });
@@ -257,5 +257,24 @@ fn a_passage_begins_near_the_screen_until_somebody_opens_a_block_of_code_far_abo
         fixture.deletes(0, 1);
         fixture.inserts(99_000, "a");
         assert_eq!(look(&fixture), (false, true));
+    });
+}
+
+#[test]
+fn the_caret_and_new_text_follow_a_row_that_another_user_moves() {
+    on_display(|| {
+        let mut fixture = Fixture::new();
+        fixture.inserts(0, "|a|\n|-|\n|b|\n|c|");
+        fixture.tells();
+        let moved = fixture.ben.splice_all([(7..7, "\n|c|"), (15..19, "")]).unwrap().unwrap();
+        fixture.inserts(14, "at");
+        let Input { buffer, .. } = &*fixture.input;
+        buffer.place_cursor(&buffer.iter_at_offset(16));
+        fixture.input.keep_cell(|| {
+            fixture.input.receive(&[moved.into()]);
+            fixture.input.repair(false);
+        });
+        buffer.insert_at_cursor("s");
+        assert_eq!(fixture.seen(), "|a|\n|-|\n|cats|\n|b|");
     });
 }

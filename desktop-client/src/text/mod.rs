@@ -96,6 +96,7 @@ pub struct TextPage {
     /// True if the window lets the person edit.
     editable: bool,
     has_arrived: bool,
+    is_online: bool,
     peers: Vec<Peer>,
     /// True while a count is planned.
     counting: Rc<Cell<bool>>,
@@ -181,6 +182,7 @@ impl Component for TextPage {
             banner: Banner::new("changes-prevent-symbolic"),
             editable: false,
             has_arrived: false,
+            is_online: false,
             peers: Vec::new(),
             counting: Rc::default(),
             told_undo: Cell::new((false, false)),
@@ -198,8 +200,10 @@ impl Component for TextPage {
     fn update(&mut self, input: PageInput, sender: ComponentSender<Self>, _root: &gtk::Box) {
         match input {
             PageInput::Updates(updates) => {
-                self.input.receive(&updates);
-                self.repair();
+                self.input.keep_cell(|| {
+                    self.input.receive(&updates);
+                    self.repair(!self.is_online);
+                });
                 self.tell_editable();
                 self.place_carets();
                 self.count_soon(&sender);
@@ -210,6 +214,8 @@ impl Component for TextPage {
             }
             PageInput::Editable(editable) => {
                 self.editable = editable;
+                // The first updates can arrive before the permission to repair them.
+                self.repair(true);
                 self.tell_editable();
             }
             PageInput::Title(title) => {
@@ -217,17 +223,10 @@ impl Component for TextPage {
                 self.spelling.set_title(&title);
             }
             PageInput::Place(place) => self.go_to(place),
+            PageInput::Online(is_online) => self.is_online = is_online,
             PageInput::Retry => self.input.retry(),
-            PageInput::Undo if self.editable => {
-                self.input.undo();
-                self.repair();
-                self.reveal_caret();
-            }
-            PageInput::Redo if self.editable => {
-                self.input.redo();
-                self.repair();
-                self.reveal_caret();
-            }
+            PageInput::Undo if self.editable => self.revert(Input::undo),
+            PageInput::Redo if self.editable => self.revert(Input::redo),
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
             PageInput::Find => self.find.open(self.selected().as_deref()),
             PageInput::Arrived => self.has_arrived = true,
@@ -303,9 +302,17 @@ impl TextPage {
         self.input.text().to_string()
     }
 
-    fn repair(&self) {
+    fn revert(&self, step: fn(&Input)) {
+        self.input.outgoing.batch(|| {
+            step(&self.input);
+            self.repair(false);
+        });
+        self.reveal_caret();
+    }
+
+    fn repair(&self, is_reconnect: bool) {
         if self.editable && self.tools.is_markdown() {
-            self.input.repair();
+            self.input.repair(is_reconnect);
         }
     }
 

@@ -35,15 +35,38 @@ pub(super) enum Ornament {
         above: f32,
         drawing: Rc<Drawing>,
     },
+    CellLine(CellLine),
     /// The lines of a table.
     Grid {
         /// The start of each row.
         rows: Vec<i32>,
         /// The borders of the columns, pixels from the left margin.
         edges: Vec<i32>,
-        /// The content of each cell, by row.
+        /// The content of each cell that is not drawn as a [`CellLine`], by row.
         cells: Vec<Vec<Range<i32>>>,
     },
+}
+
+/// A line of a wrapped table cell. Pixels count from the left margin and from the top of the row.
+#[derive(Debug, Clone)]
+pub(super) struct CellLine {
+    pub(super) chars: Range<i32>,
+    /// The borders of the cell.
+    pub(super) edges: Range<i32>,
+    pub(super) x: i32,
+    pub(super) y: i32,
+    pub(super) layout: pango::Layout,
+}
+
+impl CellLine {
+    /// Returns the position at a point of the buffer, if the point is on this line.
+    pub(super) fn position_at(&self, view: &gtk::TextView, x: i32, y: i32) -> Option<i32> {
+        let top = view.line_yrange(&view.buffer().iter_at_offset(self.chars.start)).0 + self.y;
+        let x = Some(x - view.left_margin()).filter(|x| self.edges.contains(x))?;
+        (top..top + self.layout.pixel_size().1).contains(&y).then_some(())?;
+        let (_, byte, trailing) = self.layout.xy_to_index((x - self.x) * pango::SCALE, 0);
+        Some(self.chars.start + self.layout.text().get(..byte as usize)?.chars().count() as i32 + trailing)
+    }
 }
 
 impl Ornament {
@@ -76,6 +99,12 @@ impl Ornament {
             Ornament::Bar(at) => {
                 let (top, height) = line(at);
                 snapshot.append_color(&LINE, &Rect::new(letter(view, at).x(), top, 3.0, height));
+            }
+            Ornament::CellLine(CellLine { ref chars, x, y, ref layout, .. }) => {
+                snapshot.save();
+                snapshot.translate(&Point::new(left + x as f32, line(chars.start).0 + y as f32));
+                snapshot.append_layout(layout, &view.style_context().color());
+                snapshot.restore();
             }
             Ornament::Rule(at) => {
                 let (top, height) = line(at);

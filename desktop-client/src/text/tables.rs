@@ -20,15 +20,23 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
         vec![
             ("rowAbove", tr("Insert row above"), Command::RowAbove),
             ("rowBelow", tr("Insert row below"), Command::RowBelow),
-        ],
-        vec![
             ("columnLeft", tr("Insert column left"), Command::ColumnLeft),
             ("columnRight", tr("Insert column right"), Command::ColumnRight),
+        ],
+        vec![
+            ("moveRowUp", tr("Move row up"), Command::MoveRowUp),
+            ("moveRowDown", tr("Move row down"), Command::MoveRowDown),
+            ("moveColumnLeft", tr("Move column left"), Command::MoveColumnLeft),
+            ("moveColumnRight", tr("Move column right"), Command::MoveColumnRight),
         ],
         vec![
             ("alignLeft", tr("Align column left"), Command::Align(Align::Left)),
             ("alignCenter", tr("Centre column"), Command::Align(Align::Center)),
             ("alignRight", tr("Align column right"), Command::Align(Align::Right)),
+        ],
+        vec![
+            ("deleteRow", tr("Delete row"), Command::DeleteRow),
+            ("deleteColumn", tr("Delete column"), Command::DeleteColumn),
         ],
     ];
     let (menu, actions) = (gio::Menu::new(), gio::SimpleActionGroup::new());
@@ -100,6 +108,13 @@ pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<Input>) {
 
 /// Returns the position that a click at a point of the buffer means, if it hit a cell but missed its text.
 pub(super) fn beside_text(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
+    let on_drawn_line = view.ornaments().borrow().iter().find_map(|ornament| match ornament {
+        Ornament::CellLine(line) => line.position_at(view.upcast_ref(), x, y),
+        _ => None,
+    });
+    if on_drawn_line.is_some() {
+        return on_drawn_line;
+    }
     let line = view.line_at_y(y).0;
     let (top, height) = view.line_yrange(&line);
     let content = view.ornaments().borrow().iter().find_map(|ornament| {

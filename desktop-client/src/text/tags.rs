@@ -13,6 +13,9 @@ const FIXED_FONT: &str = "monospace";
 const FIXED_SCALE: f64 = 0.9;
 const RAISED_SCALE: f64 = 0.75;
 
+/// Space above and below the text of a table row, in pixels.
+pub(super) const ROW_PADDING: i32 = 6;
+
 /// Size of hidden marks, in units of Pango. GTK's own `invisible` can end the program (GTK issue 8346), and
 /// screen readers would lose the letters. So the marks are only too small to see.
 const HIDDEN_SIZE: i32 = 8;
@@ -47,8 +50,10 @@ pub(super) enum Look {
     Mark,
     Blank,
     Hidden,
-    /// A row of a table, with room above and below.
-    Row,
+    /// A row of a table, with this many extra pixels below it for wrapped cells.
+    Row(i32),
+    /// A later line of a wrapped cell, this many pixels below the first.
+    Lowered(i32),
     /// Wrapped lines are indented by these pixels.
     Hang(i32),
     /// A letter is wider by these pixels.
@@ -80,11 +85,20 @@ impl Look {
         }
     }
 
-    /// The part of the look that changes the width of words in a cell.
+    /// Returns the attributes for text that is measured or drawn outside the buffer.
     pub(super) fn font(self) -> Vec<pango::Attribute> {
         match self {
             Look::Bold => vec![pango::AttrInt::new_weight(pango::Weight::Bold).into()],
             Look::Italic => vec![pango::AttrInt::new_style(pango::Style::Italic).into()],
+            Look::Strike => vec![pango::AttrInt::new_strikethrough(true).into()],
+            Look::Link => vec![
+                pango::AttrInt::new_underline(pango::Underline::Single).into(),
+                pango::AttrColor::new_foreground(0x3535, 0x8484, 0xe4e4).into(),
+            ],
+            Look::Shaded => vec![
+                pango::AttrColor::new_background(0x8000, 0x8000, 0x8000).into(),
+                pango::AttrInt::new_background_alpha(0x3000).into(),
+            ],
             Look::Raised => vec![pango::AttrFloat::new_scale(RAISED_SCALE).into()],
             Look::Hidden => vec![pango::AttrSize::new(HIDDEN_SIZE).into()],
             Look::Fixed => {
@@ -115,7 +129,8 @@ impl Look {
             Look::Misspelt => tag.underline(pango::Underline::Error).underline_rgba(&RED),
             Look::Blank => tag.foreground_rgba(&CLEAR),
             Look::Hidden => tag.foreground_rgba(&CLEAR).size(HIDDEN_SIZE),
-            Look::Row => tag.pixels_above_lines(6).pixels_below_lines(6),
+            Look::Row(extra) => tag.pixels_above_lines(ROW_PADDING).pixels_below_lines(ROW_PADDING + extra),
+            Look::Lowered(distance) => tag.rise(-distance * pango::SCALE),
             Look::Hang(width) => tag.indent(-width),
             Look::Spaced(room) => tag.letter_spacing(room * pango::SCALE),
         }

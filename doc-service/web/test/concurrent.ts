@@ -5,6 +5,7 @@ import type { EditorView } from '@codemirror/view'
 import * as Y from 'yjs'
 import { commands } from '../src/text/commands'
 import { repair } from '../src/text/repair'
+import { TableMemory } from '../src/text/repair/memory'
 import { parsed } from './seen'
 
 /** Anchor, head, a command's name or nothing, and the text that is typed afterwards. */
@@ -20,6 +21,7 @@ class User {
   readonly doc = new Y.Doc()
   readonly text = this.doc.getText('content')
   readonly undoManager = new Y.UndoManager(this.text, { captureTimeout: Infinity })
+  readonly memory = new TableMemory(this.text)
   outbox: Uint8Array[] = []
 
   constructor(client: number) {
@@ -32,7 +34,7 @@ class User {
       state: parsed(this.text.toString(), { anchor, head }),
       focus: () => {},
       dispatch: (...specs: TransactionSpec[]) => {
-        const { state, changes } = view.state.update(...specs)
+        const { startState, state, changes } = view.state.update(...specs)
         view.state = state
         this.doc.transact(() =>
           changes.iterChanges((from, to, at, _, inserted) => {
@@ -40,6 +42,7 @@ class User {
             this.text.insert(at, inserted.toString())
           }),
         )
+        this.memory.record(startState.doc, changes)
       },
     }
     if (command !== '') commands[command](view as unknown as EditorView)
@@ -48,7 +51,7 @@ class User {
   }
 
   /** Makes a change, and repairs the text as the editor does. */
-  change(run: () => Y.UndoManager['currStackItem'] | undefined): void {
+  change(run: () => void, isReconnect = false): void {
     const before = Text.of(this.text.toString().split('\n'))
     const specs: Array<{ from: number; to: number; insert: string }> = []
     const observer = ({ delta }: Y.YTextEvent): void => {
@@ -59,10 +62,12 @@ class User {
       }
     }
     this.text.observe(observer)
-    const undone = run() ?? null
-    this.text.unobserve(observer)
-    const changes = ChangeSet.of(specs, before.length)
-    repair(this, before, changes.apply(before), changes, undone)
+    this.doc.once('afterTransaction', () => {
+      this.text.unobserve(observer)
+      const changes = ChangeSet.of(specs, before.length)
+      repair(this, before, changes.apply(before), changes, this.undoManager.currStackItem, isReconnect)
+    })
+    run()
   }
 }
 
@@ -71,12 +76,10 @@ export function play({ text, users: actions, undoing }: Round): string[] {
   const creator = new User(99)
   creator.text.insert(0, text)
   const users = actions.map((_, index) => new User(index + 1))
-  const synchronize = (): void => {
+  const synchronize = (users: User[]): void => {
     while (users.some(user => user.outbox.length > 0)) {
       for (const sender of users) {
-        const updates = sender.outbox.splice(0)
-        // The last user was offline, and sends everything at once.
-        for (const update of sender === users.at(-1) ? [Y.mergeUpdates(updates)] : updates)
+        for (const update of sender.outbox.splice(0))
           for (const user of users) user.change(() => Y.applyUpdate(user.doc, update, 'remote'))
       }
     }
@@ -85,10 +88,15 @@ export function play({ text, users: actions, undoing }: Round): string[] {
     Y.applyUpdate(user.doc, creator.outbox[0]!, 'remote')
     for (const action of actions[index]!) user.act(action)
   })
-  synchronize()
+  // The last user comes online once the others are in sync.
+  const offline = users.at(-1)!
+  synchronize(users.slice(0, -1))
+  offline.outbox = [Y.mergeUpdates(offline.outbox)]
+  offline.change(() => Y.applyUpdate(offline.doc, Y.encodeStateAsUpdate(users[0]!.doc), 'remote'), true)
+  synchronize(users)
   for (const index of undoing) {
     users[index]!.change(() => users[index]!.undoManager.undo())
-    synchronize()
+    synchronize(users)
   }
   return users.map(user => user.text.toString())
 }

@@ -35,7 +35,9 @@ pub fn apply(
 ) -> Result<Outcome, Refusal> {
     // For a script, one command is one undo step.
     let is_script = matches!(command.operation, Operation::SetValues { .. } | Operation::AppendRows { .. });
-    let outcome = dispatch(document, values, user, command)?;
+    let mut outcome = dispatch(document, values, user, command)?;
+    // A peer must not build on half of a command, such as a new row that has not joined its table yet.
+    outcome.edit.merge_updates(0).map_err(EditError::from)?;
     if !is_script && !outcome.edit.extended_totals.is_empty() {
         document.separate_extension();
     }

@@ -1,6 +1,6 @@
 //! Keeps the addresses in an unfinished formula right while others insert, delete, move and rename.
 
-use rustidocs_sheet::{SheetId, Workbook, formula};
+use rustidocs_sheet::{KnownMoves, SheetId, Workbook, formula};
 
 /// A formula that is being typed, by the ids of its cells.
 #[derive(Debug)]
@@ -10,6 +10,7 @@ pub struct Draft {
     /// The text before cells moved.
     shown: String,
     whole: Prefix,
+    known: KnownMoves,
     /// The text before each mark.
     marks: Vec<Option<Prefix>>,
 }
@@ -31,18 +32,20 @@ impl Draft {
         let prefix = |text: &str| Prefix::of(text, workbook, home);
         let whole = prefix(Some(text).filter(|text| text.starts_with('='))?)?;
         let marks = marks.iter().map(|mark| prefix(&text.chars().take(*mark).collect::<String>())).collect();
-        Some(Draft { home: home.clone(), shown: whole.show(workbook, home), whole, marks })
+        let known = KnownMoves::of(workbook);
+        Some(Draft { home: home.clone(), shown: whole.show(workbook, home, &known), whole, known, marks })
     }
 
     /// Returns the text with the current addresses of its cells, and the places of the marks in it. `None` if
     /// the addresses are still right.
     pub fn follow(&self, workbook: &Workbook) -> Option<(String, Vec<usize>)> {
-        let text = self.whole.show(workbook, &self.home);
+        let text = self.whole.show(workbook, &self.home, &self.known);
         if text == self.shown || workbook.sheet(&self.home).is_none() {
             return None;
         }
         let length = text.chars().count();
-        let place = |before: &Prefix| before.show(workbook, &self.home).chars().count().min(length);
+        let place =
+            |before: &Prefix| before.show(workbook, &self.home, &self.known).chars().count().min(length);
         let marks = self.marks.iter().map(|before| before.as_ref().map_or(length, place)).collect();
         Some((text, marks))
     }
@@ -76,8 +79,9 @@ impl Prefix {
         Some(Prefix { stored, open, quote: quote.to_owned() })
     }
 
-    fn show(&self, workbook: &Workbook, home: &str) -> String {
-        let mut text = formula::show(&self.stored, workbook, Some(home));
+    fn show(&self, workbook: &Workbook, home: &str, known: &KnownMoves) -> String {
+        let followed = known.follow_others(&self.stored, workbook, home);
+        let mut text = formula::show(followed.as_ref().unwrap_or(&self.stored), workbook, Some(home));
         text.truncate(text.len().saturating_sub(self.open));
         text + &self.quote
     }

@@ -29,12 +29,15 @@
 //! - [`bounds`]: the size of one command in a process that others share.
 //! - [`comments`]: threads on words and on cells, and suggestions.
 //! - [`draft`]: keeps the addresses in an unfinished formula right while others move cells.
+//! - `oracle` (feature `testing`): what concurrent users of a price list meant.
 
 mod apply;
 pub mod bounds;
 pub mod command;
 pub mod comments;
 pub mod draft;
+#[cfg(any(test, feature = "testing"))]
+pub mod oracle;
 pub mod outcome;
 pub mod reference;
 pub mod table_command;

@@ -39,6 +39,18 @@ pub enum Command {
     ColumnLeft,
     /// Inserts a table column to the right of the caret.
     ColumnRight,
+    /// Moves the table row at the caret up, but not above the header.
+    MoveRowUp,
+    /// Moves the table row at the caret down, unless it is the header.
+    MoveRowDown,
+    /// Moves the table column at the caret to the left.
+    MoveColumnLeft,
+    /// Moves the table column at the caret to the right.
+    MoveColumnRight,
+    /// Deletes the table row at the caret, unless it is the header.
+    DeleteRow,
+    /// Deletes the table column at the caret. Deleting the only column deletes the table.
+    DeleteColumn,
     /// Aligns the table column at the caret.
     Align(Align),
     /// Stops Backspace at the start of a table cell.

@@ -8,7 +8,7 @@
 //! - `dialect`: the parser that the editor and the exports share.
 //! - `spans`: the live preview, as styled parts of the source.
 //! - `edit`: commands and their changes. The rules are in `inline`, `formats`, `lists` and `tables`.
-//! - `repair`: cleans up markup that several users inserted at the same place.
+//! - `repair`: cleans up markup that several users inserted at the same place, and tables that they changed.
 //! - `embeds`: what `![words](address)` shows. `pictures`: the files that a text may hold.
 //! - `outline`: the headings of a text.
 //! - `lines`: lines, and the marks at their start.
@@ -40,9 +40,9 @@ pub use edit::{Command, Edit, Selection, Splice};
 pub use embeds::Embed;
 pub use outline::{Heading, outline};
 pub use pictures::{BadPicture, PICTURE_BYTES_MAX, PICTURES_MAX, Picture};
-pub use repair::{Cause, repair};
+pub use repair::{Cause, TableMemory, repair};
 pub use spans::{Grid, Kind, Span, restart, spans};
-pub use tables::{Align, caret_in_cell, fit_to_table};
+pub use tables::{Align, caret_in_cell, fit_to_table, follow_cell};
 
 /// Endings of titles that mean plain text or source code. The page has them in `text/languages.ts`.
 const OTHER_ENDINGS: &str = "txt log c cc cpp cxx h hh hpp css go html htm java js jsx mjs cjs json py rs sh \
@@ -83,6 +83,12 @@ pub fn edit(text: &str, selection: Selection, command: Command) -> Option<Edit> 
         Command::RowBelow => tables::insert_row(&mut edit, true)?,
         Command::ColumnLeft => tables::insert_column(&mut edit, false)?,
         Command::ColumnRight => tables::insert_column(&mut edit, true)?,
+        Command::MoveRowUp => tables::move_row(&mut edit, false)?,
+        Command::MoveRowDown => tables::move_row(&mut edit, true)?,
+        Command::MoveColumnLeft => tables::move_column(&mut edit, false)?,
+        Command::MoveColumnRight => tables::move_column(&mut edit, true)?,
+        Command::DeleteRow => tables::delete_row(&mut edit)?,
+        Command::DeleteColumn => tables::delete_column(&mut edit)?,
         Command::Align(align) => tables::align(&mut edit, align)?,
         Command::Backspace => tables::guard_border(&mut edit, false)?,
         Command::Delete => tables::guard_border(&mut edit, true)?,

@@ -9,7 +9,11 @@ use crate::spans::{Kind, Span, spans};
 const EMPTY_TABLE: &str = "|  |  |  |\n| --- | --- | --- |\n|  |  |  |";
 
 /// An empty cell with its closing pipe.
-pub(crate) const EMPTY_CELL: &str = "  |";
+const EMPTY_CELL: &str = "  |";
+
+/// The cell of a new column. It brings its leading pipe, so that no command touches the closing pipe of a
+/// row.
+pub(crate) const NEW_CELL: &str = "|  ";
 
 /// The index of the delimiter row, which is never shown.
 const DELIMITER: usize = 1;
@@ -120,14 +124,73 @@ pub(crate) fn insert_column(edit: &mut Edit, is_right: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let column = table.column + usize::from(is_right);
     for (index, row) in table.rows.iter().enumerate().rev() {
-        let (cells, new) = (table.complete(edit, row.start), if index == DELIMITER { " --- " } else { "  " });
-        match cells.get(column) {
-            Some(next) => edit.insert(next.start, &format!("{new}|")),
-            // New rows are inserted after the last pipe.
-            None => edit.insert(cells.last()?.end, &format!("|{new}")),
-        }
+        let at = *table.complete(edit, row.start).get(column)?;
+        edit.insert(at, if index == DELIMITER { "| --- " } else { NEW_CELL });
     }
     select_cell(edit, table.rows[0].start, (table.row, column))
+}
+
+/// Swaps a row with its neighbour. It is always the lower one that is copied, so two users who make the same
+/// swap insert the same text at the same place.
+pub(crate) fn move_row(edit: &mut Edit, is_down: bool) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let lower = Some(table.row + usize::from(is_down)).filter(|row| *row > DELIMITER + 1)?;
+    pull_back(edit, [table.rows[lower - 2].end, table.rows[lower - 1].end, table.rows.get(lower)?.end]);
+    table.place_caret(edit, (lower - usize::from(!is_down), table.column))
+}
+
+pub(crate) fn move_column(edit: &mut Edit, is_right: bool) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    let right = Some(table.column + usize::from(is_right)).filter(|it| (1..table.columns).contains(it))?;
+    for row in table.rows.iter().rev() {
+        let pipes = table.complete(edit, row.start);
+        pull_back(edit, *pipes.get(right - 1..)?.first_chunk()?);
+    }
+    table.place_caret(edit, (table.row, right - usize::from(!is_right)))
+}
+
+/// Moves the text from `start` to `end` to an earlier position.
+fn pull_back(edit: &mut Edit, [to, start, end]: [usize; 3]) {
+    let text = edit.text[start..end].to_owned();
+    edit.replace_all(vec![(to..to, &text), (start..end, "")]);
+}
+
+pub(crate) fn delete_row(edit: &mut Edit) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head).filter(|table| table.row > DELIMITER)?;
+    edit.replace(table.rows[table.row - 1].end..table.rows[table.row].end, "");
+    let row = table.row.min(table.rows.len() - 2);
+    table.place_caret(edit, (if row == DELIMITER { 0 } else { row }, table.column))
+}
+
+pub(crate) fn delete_column(edit: &mut Edit) -> Option<()> {
+    let table = Table::at(&edit.text, edit.selection.head)?;
+    if table.columns == 1 {
+        edit.replace(table.rows[0].start..table.rows.last()?.end, "");
+        return Some(());
+    }
+    for row in table.rows.iter().rev() {
+        let [start, end] = *table.complete(edit, row.start).get(table.column..)?.first_chunk()?;
+        edit.replace(start..end, "");
+    }
+    table.place_caret(edit, (table.row, table.column.min(table.columns - 2)))
+}
+
+/// Keeps a caret in its cell after another user has moved or deleted rows or columns. It was at `from` in the
+/// text `before`, and the change has left it at `to`. Returns `None` outside tables.
+pub fn follow_cell(before: &str, from: usize, text: &str, to: usize) -> Option<usize> {
+    let (old, new) = (Table::at(before, from)?, Table::at(text, to)?);
+    let cell = cell_around(before, old.rows[old.row].clone(), from..from)?;
+    let heading = old.content(before, (0, old.column)).map(|it| &before[it]);
+    let is_known = |cell: &Range<usize>| {
+        before[old.rows[old.row].clone()].contains(&format!("|{}|", &text[cell.clone()]))
+    };
+    let rows = new.rows.iter().map(|row| cells(text, row.clone())).filter(|row| row.iter().all(is_known));
+    let same = rows.flat_map(|row| row.into_iter().enumerate()).filter(|(column, other)| {
+        text[other.clone()] == before[cell.clone()]
+            && new.content(text, (0, *column)).map(|it| &text[it]) == heading
+    });
+    let carets = same.map(|(_, other)| other.start + from - cell.start);
+    carets.min_by_key(|at| at.abs_diff(to)).or_else(|| caret_in_cell(text, None, to))
 }
 
 pub(crate) fn align(edit: &mut Edit, align: Align) -> Option<()> {
@@ -252,17 +315,25 @@ impl Table {
         select_cell(edit, self.rows[0].start, (row, column))
     }
 
+    /// Puts the caret at the end of a cell of the changed table, if that cell exists.
+    fn place_caret(&self, edit: &mut Edit, cell: (usize, usize)) -> Option<()> {
+        select_cell(edit, self.rows[0].start, cell);
+        edit.selection.anchor = edit.selection.head;
+        Some(())
+    }
+
     fn add_row(&self, edit: &mut Edit, row: usize) {
         let indentation = " ".repeat(run(&edit.text[self.rows[0].clone()], " "));
         edit.insert(self.rows[row - 1].end, &format!("\n{indentation}|{}", EMPTY_CELL.repeat(self.columns)));
     }
 
-    /// Adds the missing cells to the row at a position, and returns all its cells.
-    fn complete(&self, edit: &mut Edit, at: usize) -> Vec<Range<usize>> {
+    /// Adds the missing cells to the row at a position, and returns the positions of its pipes.
+    fn complete(&self, edit: &mut Edit, at: usize) -> Vec<usize> {
         let line = lines::at(&edit.text, at);
         let closed = cells(&edit.text, line.clone()).iter().filter(|cell| cell.end < line.end).count();
         edit.insert(line.end, &EMPTY_CELL.repeat(self.columns.saturating_sub(closed)));
-        cells(&edit.text, lines::at(&edit.text, at))
+        let cells = cells(&edit.text, lines::at(&edit.text, at));
+        cells.iter().map(|cell| cell.start - 1).chain(cells.last().map(|cell| cell.end)).collect()
     }
 }
 

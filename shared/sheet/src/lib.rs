@@ -17,7 +17,7 @@
 //! are missing there come after all others. The attribute `/z` marks the last frozen line. `/f` and `/q`
 //! belong to filters, see [`data::filter`], and `/g` to groups, see [`grid::outline`].
 //! The array `rows` lists *slots*. Which row is in which slot follows from the attributes `/s` and `/k`, see
-//! [`grid::sort_log`]. The attribute `/e` extends ranges.
+//! [`grid::sort_log`]. The attribute `/e` extends ranges, and `/m` describes a recent move.
 //!
 //! In `fmt`, the keys `"<rowId>:*"`, `"*:<colId>"` and `"*:*"` are the styles of a row, of a column and of
 //! the whole sheet.
@@ -82,6 +82,7 @@ pub use document::changes::{Change, Edit};
 pub use document::undo_stacks::AuthorId;
 pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange, cell_origin};
 pub use entry::{InputContext, Typed};
+pub use formula::known_moves::KnownMoves;
 pub use grid::cell::Cell;
 pub use grid::cell_map::CellKey;
 pub use grid::dimension::{Axis, Dimension, DimensionKey};

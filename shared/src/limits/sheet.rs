@@ -26,11 +26,8 @@ pub const SORT_ENTRY_BYTES_MAX: usize = super::MESSAGE_BYTES_MAX - 1024;
 /// next extension replaces them all.
 pub const RANGE_MARKS_MAX: usize = 1_024;
 
-/// Most cells that a warning about torn ranges names.
-pub const TORN_NAMED_MAX: usize = 3;
-
-/// Most transactions of others for which the end of a sort is awaited. The longest one has about 500 pieces.
-pub const NEW_ORDER_TRANSACTIONS_MAX: usize = 1_000;
+/// Number of moves that a sheet remembers on each axis, to detect the ranges that they tore.
+pub const MOVE_LOG_ENTRIES_MAX: usize = 128;
 
 /// Most rows, and most columns, that are frozen. More would fill every screen.
 pub const FROZEN_LINES_MAX: usize = 50;

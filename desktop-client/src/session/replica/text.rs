@@ -4,7 +4,7 @@ use bytes::Bytes;
 use rustidocs_document::TextDocument;
 use rustidocs_document::text::anchor::Side;
 use rustidocs_document::text::{Anchor, Delta, TextChange, VisibleText, delta};
-use rustidocs_markdown::{Cause, Splice, repair};
+use rustidocs_markdown::{Cause, Splice, TableMemory, repair};
 use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
@@ -37,6 +37,7 @@ pub struct TextReplica {
     others: usize,
     /// The latest remote change or undo: the text before it, its steps and its cause.
     unrepaired: Option<(VisibleText, Vec<Delta>, Cause)>,
+    memory: TableMemory,
 }
 
 impl TextReplica {
@@ -48,7 +49,14 @@ impl TextReplica {
     /// [`Broken`] if the merge engine fails to set up the empty document.
     pub fn new(client: ClientId) -> Result<TextReplica, Broken> {
         let document = TextDocument::new(client).map_err(|_| Broken)?;
-        Ok(TextReplica { document, started: Instant::now(), elsewhere: None, others: 0, unrepaired: None })
+        Ok(TextReplica {
+            document,
+            started: Instant::now(),
+            elsewhere: None,
+            others: 0,
+            unrepaired: None,
+            memory: TableMemory::default(),
+        })
     }
 
     /// The visible text. Cloning is cheap.
@@ -96,21 +104,23 @@ impl TextReplica {
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
     pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, Broken> {
+        self.memory.record(&self.document, splices);
         let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
         Ok(self.document.splice_all(splices).map_err(|_| Broken)?.map(Bytes::from))
     }
 
     /// Repairs Markdown markup that collided in the latest [`apply`](Self::apply), undo or redo. Call it
-    /// before any other edit.
+    /// before any other edit. `is_reconnect` is true for updates that were missed while offline.
     ///
     /// # Errors
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn repair(&mut self) -> Result<Undone, Broken> {
+    pub fn repair(&mut self, is_reconnect: bool) -> Result<Undone, Broken> {
         let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
             return Ok(Undone::default());
         };
-        repair(&mut self.document, &before, &steps, cause).map(undone).map_err(|_| Broken)
+        let cause = if is_reconnect { Cause::Reconnect } else { cause };
+        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undone).map_err(|_| Broken)
     }
 
     /// Applies updates of others in one transaction. Returns the changes for the view.

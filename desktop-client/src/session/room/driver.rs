@@ -251,7 +251,7 @@ impl Driver {
     }
 
     /// Goes on without a page. The copy stays as the person left it. So the next page gets what others did
-    /// meanwhile as news, and can tell if a sort has torn a range that was written offline.
+    /// meanwhile as news, and can repair markup that collided with offline edits.
     fn drain(&mut self) {
         self.draining = true;
         self.is_copy_final = self.room.is_ready();

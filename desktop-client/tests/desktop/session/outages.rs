@@ -3,8 +3,8 @@
 use desktop_client::session::Server;
 use desktop_client::session::journal::Folder;
 use rustidocs_document::Kind;
+use rustidocs_sheet::Axis;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Axis, Change};
 
 use super::Client;
 use crate::OFFLINE;
@@ -180,5 +180,5 @@ fn reopening_reports_a_move_that_broke_a_range_written_offline() {
     backend.wait_csv("budget", "Sheet1", "moved\n\"\"\n0");
     drop(ana);
     Client::sheet(&backend, "Ana", "budget")
-        .wait_for("the warning", |ana| ana.reported.changes.contains(&Change::Torn("A5".into())));
+        .wait_for("the conflict", |ana| ana.spreadsheet.conflicts(&Default::default()).total == 1);
 }

@@ -321,7 +321,7 @@ pub struct ShownNotice {
     pub n: u64,
     /// Word for the reason.
     pub code: &'static str,
-    /// The reason in English. For the code `torn`, the cells to check.
+    /// The reason in English. For the code `extended`, the cell of the total.
     pub words: String,
 }
 

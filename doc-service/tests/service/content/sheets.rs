@@ -108,7 +108,7 @@ async fn a_formula_gets_the_cells_that_its_author_saw_though_somebody_inserts_a_
 }
 
 #[tokio::test]
-async fn warns_when_a_concurrent_move_tears_a_sum() {
+async fn lists_a_conflict_when_a_concurrent_move_tears_a_sum() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     ana.types("A5", "=SUM(A1:A3)").await;
@@ -117,8 +117,12 @@ async fn warns_when_a_concurrent_move_tears_a_sum() {
     for update in offline.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap().updates {
         ben.send(&Message::Update(&update).encode()).await;
     }
-    ana.wait("Ana is told", |ana| !ana.notes.is_empty()).await;
-    assert_eq!((&ana.notes[0]["code"], &ana.notes[0]["words"]), (&json!("torn"), &json!("A5")));
+    ana.wait("the conflict", |ana| ana.latest["conflicts"]["total"] == 1).await;
+    let conflict = &ana.latest["conflicts"]["conflicts"][0];
+    assert_eq!(
+        json!([conflict["cell"], conflict["moved"], conflict["lost"], conflict["current"]["value"]]),
+        json!(["A5", "rows", {"value": "A1:A3", "author": "Ana"}, "A2:A3"])
+    );
 }
 
 #[tokio::test]

@@ -40,7 +40,7 @@ export type CommentAnchor = { text: TextAnchor }
 export type CommentCommand = (CommentAction) & ({ id?: string | null, name?: string | null })
 export type CommentPlace = { at: number, changed: boolean, length: number }
   | { cell: string }
-export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, sheet: string }
+export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, moved?: Axis | null, sheet: string }
 export type ConflictSide = "current" | "lost"
 export type Conflicts = { conflicts: Array<Conflict>, total: number }
 export type Contributor = { author: Author, color: string }

@@ -190,6 +190,12 @@ export const messages = {
     rowBelow: tr('Insert row below'),
     columnLeft: tr('Insert column left'),
     columnRight: tr('Insert column right'),
+    moveRowUp: tr('Move row up'),
+    moveRowDown: tr('Move row down'),
+    moveColumnLeft: tr('Move column left'),
+    moveColumnRight: tr('Move column right'),
+    deleteRow: tr('Delete row'),
+    deleteColumn: tr('Delete column'),
     alignLeft: tr('Align column left'),
     alignCenter: tr('Centre column'),
     alignRight: tr('Align column right'),
@@ -317,8 +323,6 @@ export const messages = {
     youTyped: (text: string) => tr('You typed: {text}', { text }),
     lost: tr('The connection was lost. Check your last action: perhaps it was not carried out.'),
     extended: (cell: string) => tr('The total in {cell} now includes the new value. Undo to leave it out.', { cell }),
-    torn: (cells: string) =>
-      tr('Somebody sorted or moved rows or columns at the same time. Check the ranges in {cells}.', { cells }),
     /** By the codes of `doc-service/src/replica/view/request.rs`. */
     refusals: {
       gone: tr('Somebody deleted this cell meanwhile.'),
@@ -336,9 +340,6 @@ export const messages = {
       full: tr('The document is full.'),
       merged: tr('Merged cells are in the way. Unmerge them first.'),
       filtered: tr('Rows that a filter hides are in the way. Show all rows first.'),
-      reordered: tr(
-        'Two people sorted or moved the same rows or columns at the same time. Check that sums still have all their cells.',
-      ),
       partial: tr('Somebody else has worked on this since. That part stays as it is.'),
       copy_again: tr('The copied formulas have moved or changed meanwhile. Copy them again.'),
       moved: tr('Somebody moved rows or columns meanwhile. Check the addresses in the formula, and enter it again.'),

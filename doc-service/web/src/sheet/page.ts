@@ -312,7 +312,11 @@ export class SheetPage {
     this.cellTools.take(update)
     if (update.view !== undefined && update.view.sheet !== before.sheet) this.turned(before.sheet)
     else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.tellSelection()
-    if (update.select !== undefined) this.select({ active: update.select[0], extent: update.select[1] }, true)
+    if (update.select !== undefined) {
+      this.select({ active: update.select[0], extent: update.select[1] }, false)
+      // The other corner of a whole row or column is at the end of the sheet.
+      this.grid.reveal(update.select[0])
+    }
     if (update.write !== undefined) this.setCanWrite(update.write)
     if (update.undo !== undefined) this.undo.disabled = !update.undo
     if (update.redo !== undefined) this.redo.disabled = !update.redo
@@ -416,8 +420,7 @@ export class SheetPage {
   private refused({ n, code, words: reason }: ShownNotice): void {
     const known = messages.grid.refusals as Record<string, string>
     if (code === 'extended') return this.say(messages.grid.extended(reason))
-    if (code === 'torn') return this.say(messages.grid.torn(reason))
-    if (['emptied', 'reordered', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
+    if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
     // A person who has gone on typing gets the text back in words.
     const canMend =

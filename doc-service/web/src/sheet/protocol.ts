@@ -77,7 +77,7 @@ export type Condition = { "values": Array<string> }
   | { "less": number }
   | { "between": [number, number] } | "empty" | "filled";
 
-export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, lost: AuthoredValue, current: AuthoredValue, };
+export type Conflict = { id: string, sheet: string, cell: string | null, deleted: DeletedPart | null, moved: Axis | null, lost: AuthoredValue, current: AuthoredValue, };
 
 export type ConflictSide = "current" | "lost";
 

@@ -28,6 +28,7 @@ import type { Form } from './languages'
 import { live, showsSource } from './live'
 import { markdown } from './markdown'
 import { repairing, sharedText } from './repair'
+import { TableMemory } from './repair/memory'
 import { undoByWords } from './undo'
 
 /** Colours and weights are in `style/text.css`. */
@@ -96,7 +97,7 @@ export class Editor {
           undoByWords(this.undoManager),
           // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
-          sharedText.of({ text, undoManager: this.undoManager }),
+          sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
           carets(text, awareness),
           figuresOf.of(this.figures),
           highlightSpecialChars(),

@@ -40,9 +40,10 @@ const FORMATS: Array<[IconName & keyof typeof commands, string]> = [
 
 /** The menu of the Table button while the caret is in a table. */
 const TABLE_MENU = [
-  ['rowAbove', 'rowBelow'],
-  ['columnLeft', 'columnRight'],
+  ['rowAbove', 'rowBelow', 'columnLeft', 'columnRight'],
+  ['moveRowUp', 'moveRowDown', 'moveColumnLeft', 'moveColumnRight'],
   ['alignLeft', 'alignCenter', 'alignRight'],
+  ['deleteRow', 'deleteColumn'],
 ] as const
 
 /** Longest heading in the outline: the menu must fit on a phone. */
@@ -97,10 +98,15 @@ export class Panes {
         },
         icon(name),
       )
+    const asUndoStep = (command: typeof commands.table): void => {
+      undoManager.stopCapturing()
+      command(view)
+      undoManager.stopCapturing()
+    }
     const table = tool('table', messages.table, () => {
       if (commands.table(view)) return true
       const items = TABLE_MENU.map(names =>
-        names.map(name => ({ label: messages.tableMenu[name], run: () => commands[name](view) })),
+        names.map(name => ({ label: messages.tableMenu[name], run: () => asUndoStep(commands[name]) })),
       )
       openMenu(messages.table, grouped(...items), table.getBoundingClientRect(), { focus: () => view.focus() })
       return true

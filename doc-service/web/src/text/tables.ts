@@ -7,7 +7,10 @@ import { blockAt, change } from './lists'
 const EMPTY_TABLE = '|  |  |  |\n| --- | --- | --- |\n|  |  |  |'
 
 /** An empty cell with its closing pipe. */
-export const EMPTY_CELL = '  |'
+const EMPTY_CELL = '  |'
+
+/** The cell of a new column. It brings its leading pipe, so that no command touches the closing pipe of a row. */
+export const NEW_CELL = '|  '
 
 /** The index of the delimiter row, which is never shown. */
 const DELIMITER = 1
@@ -89,19 +92,80 @@ export const insertRow = (isBelow: boolean): Command =>
 export const insertColumn = (isRight: boolean): Command =>
   inTable((view, table) => {
     const column = table.column + Number(isRight)
-    change(
-      view,
-      table.rows.map(row => missingCells(table, row)),
-    )
-    const changes = blockAt(view.state.doc, table.rows[0]!.from, isRow).map(({ from, text }, index) => {
-      const [cells, cell] = [cellsOf(text), index === DELIMITER ? ' --- ' : '  ']
-      // New rows are inserted after the last pipe.
-      if (column >= cells.length) return { from: from + cells.at(-1)![1], insert: `|${cell}` }
-      return { from: from + cells[column]![0], insert: `${cell}|` }
-    })
-    change(view, changes)
+    changeRows(view, table, (pipes, row) => ({ from: pipes[column]!, insert: row === DELIMITER ? '| --- ' : NEW_CELL }))
     return select(view, table, table.row, column)
   })
+
+/** Swaps a row with its neighbour. It is always the lower one that is copied, so that equal swaps collide. */
+export const moveRow = (isDown: boolean): Command =>
+  inTable((view, table) => {
+    const lower = table.row + Number(isDown)
+    if (lower <= DELIMITER + 1 || lower >= table.rows.length) return false
+    change(
+      view,
+      pullBack(
+        view,
+        table.rows.slice(lower - 2).map(({ to }) => to),
+      ),
+    )
+    return placeCaret(view, table, lower - Number(!isDown), table.column)
+  })
+
+export const moveColumn = (isRight: boolean): Command =>
+  inTable((view, table) => {
+    const right = table.column + Number(isRight)
+    if (right < 1 || right >= table.columns) return false
+    changeRows(view, table, pipes => pullBack(view, pipes.slice(right - 1)))
+    return placeCaret(view, table, table.row, right - Number(!isRight))
+  })
+
+/** Moves the text between the second and the third position to the first one. */
+const pullBack = ({ state }: EditorView, [at = 0, from = 0, to = 0]: number[]): ChangeSpec => [
+  { from: at, insert: state.sliceDoc(from, to) },
+  { from, to },
+]
+
+export const deleteRow = inTable((view, table) => {
+  if (table.row <= DELIMITER) return false
+  const [{ from, to }, row] = [table.rows[table.row]!, Math.min(table.row, table.rows.length - 2)]
+  change(view, { from: from - 1, to })
+  return placeCaret(view, table, row === DELIMITER ? 0 : row, table.column)
+})
+
+export const deleteColumn = inTable((view, table) => {
+  const { rows, row, column, columns } = table
+  if (columns === 1) change(view, { from: rows[0]!.from, to: rows.at(-1)!.to })
+  else changeRows(view, table, pipes => ({ from: pipes[column]!, to: pipes[column + 1]! }))
+  return columns === 1 || placeCaret(view, table, row, Math.min(column, columns - 2))
+})
+
+/** Completes all rows, and then changes each one, given the positions of its pipes. */
+function changeRows(view: EditorView, table: Table, spec: (pipes: number[], row: number) => ChangeSpec): void {
+  change(
+    view,
+    table.rows.map(row => missingCells(table, row)),
+  )
+  const pipesOf = ({ from, text }: Line): number[] =>
+    [text.indexOf('|'), ...cellsOf(text).map(([, end]) => end)].map(at => from + at)
+  change(view, blockAt(view.state.doc, table.rows[0]!.from, isRow).map(pipesOf).map(spec))
+}
+
+/** Keeps a caret in its cell after another user has moved or deleted cells. It was at `from`, and is at `to` now. */
+export function followCell(before: Text, from: number, doc: Text, to: number): number | undefined {
+  const [old, table, line] = [tableAt(before, from), tableAt(doc, to), before.lineAt(from)]
+  if (old === undefined || table === undefined || !isInOneCell(line, [from])) return undefined
+  const textsOf = ({ text }: Line): string[] => cellsOf(text).map(cell => text.slice(...cell))
+  const [known, heading, headings] = [textsOf(line), textsOf(old.rows[0]!)[old.column], textsOf(table.rows[0]!)]
+  const offset = from - line.from - cellsOf(line.text)[old.column]![0]
+  const carets = table.rows
+    .filter(row => textsOf(row).every(text => known.includes(text)))
+    .flatMap(row =>
+      cellsOf(row.text)
+        .filter((cell, column) => row.text.slice(...cell) === known[old.column] && headings[column] === heading)
+        .map(([start]) => row.from + start + offset),
+    )
+  return carets.sort((one, other) => Math.abs(one - to) - Math.abs(other - to))[0] ?? caretInCell(doc, undefined, to)
+}
 
 export const align = (wanted: Align): Command =>
   inTable((view, table) => {
@@ -209,5 +273,13 @@ function goTo(view: EditorView, table: Table, row: number, column: number): bool
 function select(view: EditorView, { rows }: Table, row: number, column: number): boolean {
   const [anchor, head] = contentAt(tableAt(view.state.doc, rows[0]!.from)!, row, column)!
   view.dispatch({ selection: { anchor, head }, scrollIntoView: true })
+  return true
+}
+
+/** Puts the caret at the end of a cell of the changed table, if that cell exists. */
+function placeCaret(view: EditorView, { rows }: Table, row: number, column: number): boolean {
+  const table = tableAt(view.state.doc, rows[0]!.from)
+  const anchor = (table && contentAt(table, row, column))?.[1] ?? view.state.selection.main.head
+  view.dispatch({ selection: { anchor }, scrollIntoView: true })
   return true
 }

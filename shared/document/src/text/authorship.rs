@@ -32,6 +32,13 @@ impl TextDocument {
         (at < self.neighbour(left, Side::After, at)?).then_some(start)
     }
 
+    /// Returns true if the character at `at` was inserted after one that has been deleted.
+    pub fn follows_deleted(&self, at: usize) -> bool {
+        let origin = self.id_at(at).and_then(|id| self.origins(id)?[0]);
+        let position = origin.and_then(|id| self.position(&Anchor::attached_to(id, Side::After)));
+        position.is_some_and(|at| self.id_at(at) != origin)
+    }
+
     /// Returns where the author of a character beside `at` saw its neighbour on one side. Skips what they had
     /// inserted there themselves and deleted again.
     fn neighbour(&self, mut id: Id, side: Side, at: usize) -> Option<usize> {

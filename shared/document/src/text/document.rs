@@ -121,14 +121,17 @@ impl TextDocument {
         self.splice_all([(at..at + deleted, &*inserted)])
     }
 
-    /// Replaces sorted, disjoint ranges in one update. Undo ignores a repair that only deletes. One that
-    /// inserts corrects the user's latest edit, and is undone with it.
+    /// Replaces sorted, disjoint ranges in one update. A repair that `amends` the user's latest edit is
+    /// undone with it. Undo ignores the others.
     ///
     /// # Errors
     ///
     /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn repair(&mut self, splices: &[(Range<usize>, String)]) -> Result<Option<TextChange>, Broken> {
-        let amends = splices.iter().any(|(_, text)| !text.is_empty());
+    pub fn repair(
+        &mut self,
+        splices: &[(Range<usize>, String)],
+        amends: bool,
+    ) -> Result<Option<TextChange>, Broken> {
         if amends {
             self.end_undo_step();
         }

@@ -12,7 +12,7 @@ use super::*;
 const ROWS: usize = 4;
 
 impl Fixture {
-    pub(super) fn conflicts(&self) -> Vec<Conflict> {
+    fn conflicts(&self) -> Vec<Conflict> {
         self.document.conflicts(&Default::default()).conflicts
     }
 

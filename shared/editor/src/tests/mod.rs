@@ -246,3 +246,20 @@ fn a_value_above_a_total_is_counted_and_reported_however_it_is_entered() {
         assert_eq!(["A4", "A5"].map(|cell| fixture.typed(cell)), [kept, "=SUM(A1:A3)"], "{command}");
     }
 }
+
+#[test]
+fn a_range_that_is_being_typed_keeps_its_cells_while_others_move_them() {
+    for (axis, cells) in [("rows", ["A2", "A3", "A4"]), ("cols", ["B1", "C1", "D1"])] {
+        let mut fixture = Fixture::with("x");
+        let home = fixture.sheet().id().clone();
+        let draft = Draft::new("=SUM($B$2:D4", &[], fixture.document.workbook(), &home).unwrap();
+        let followed = cells.map(|cell| {
+            let moved =
+                fixture.run(json!({"do": "table", "what": "move", "range": cell, "axis": axis})).unwrap();
+            assert_eq!(moved.edit.updates.len(), 1, "a draft must not see half of a move");
+            draft.follow(fixture.document.workbook()).map(|(text, _)| text)
+        });
+        let without_line = if axis == "rows" { "=SUM($B$2:D3" } else { "=SUM($B$2:C4" };
+        assert_eq!(followed, [None, None, Some(without_line.into())]);
+    }
+}

@@ -2,7 +2,8 @@
 //!
 //! Each word is unique. A user's intent is how the words looked on their own screen before they synchronised.
 //! Afterwards every word must exist once, every property that a user changed must have the value that one of
-//! them chose, the others must be unchanged, and no markup may show.
+//! them chose, the others must be unchanged, and no markup may show. If an edit collides with the move or
+//! deletion of its table row or column, that may stay or be there twice, which every user can see.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,15 +21,18 @@ const DOCUMENTS: [&str; 6] = [
     "1. ant\n2. bee cat",
     "- [x] ant\n- [ ] bee",
     "> ant bee",
-    "| ant | bee |\n| --- | --- |\n| cat | dog |\n| elk | fox |",
+    TABLE,
 ];
+
+const TABLE: &str =
+    "| ant | bee | cat |\n| --- | --- | --- |\n| dog | elk | fox |\n| gnu | hen | jay |\n| owl | pig | ram |";
 
 /// Anchor, head, a command's name, and the text that is typed after the selection. Without a command, the
 /// text replaces the selection.
 type Action = (usize, usize, &'static str, String);
 
-/// The properties of each word, by word and property name.
-type Appearance = BTreeMap<(String, &'static str), String>;
+/// The properties of each word, by word and property name. A repeated word can have several values.
+type Appearance = BTreeMap<(String, &'static str), BTreeSet<String>>;
 
 const FORMATS: [&str; 5] = ["bold", "italic", "strike", "code", "link"];
 
@@ -44,6 +48,7 @@ struct Round {
 struct User {
     document: TextDocument,
     outbox: Vec<Vec<u8>>,
+    memory: TableMemory,
 }
 
 /// Returns the changes of an action, or `None` if it does not apply.
@@ -58,21 +63,38 @@ fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<Edit> {
     Some(edit)
 }
 
+/// Returns true if a command moves or deletes cells.
+fn is_cut(name: &str) -> bool {
+    name.starts_with("move") || ["deleteRow", "deleteColumn"].contains(&name)
+}
+
 impl User {
     fn repair(&mut self, before: &VisibleText, steps: &[Delta], cause: Cause) {
-        self.outbox.extend(repair(&mut self.document, before, steps, cause).unwrap().map(|it| it.update));
+        self.outbox.extend(
+            repair(&mut self.document, before, steps, cause, &mut self.memory).unwrap().map(|it| it.update),
+        );
     }
+}
+
+/// Brings the last user online, once the others are in sync.
+fn reconnect(users: &mut [User]) {
+    let [online @ .., offline] = users else { return };
+    synchronize(online);
+    let before = offline.document.visible().clone();
+    let (steps, _) = offline.document.apply(&[&online[0].document.document().snapshot().unwrap()]);
+    offline.outbox = vec![yrs::merge_updates_v1(&offline.outbox).unwrap()];
+    offline.repair(&before, &steps, Cause::Reconnect);
+    synchronize(users);
 }
 
 fn synchronize(users: &mut [User]) {
     while users.iter().any(|user| !user.outbox.is_empty()) {
         for sender in 0..users.len() {
             let updates = std::mem::take(&mut users[sender].outbox);
-            for batch in updates.chunks(if sender + 1 == users.len() { usize::MAX } else { 1 }) {
+            for update in &updates {
                 for (_, user) in users.iter_mut().enumerate().filter(|(index, _)| *index != sender) {
                     let before = user.document.visible().clone();
-                    let (steps, _) =
-                        user.document.apply(&batch.iter().map(Vec::as_slice).collect::<Vec<_>>());
+                    let (steps, _) = user.document.apply(&[update]);
                     user.repair(&before, &steps, Cause::Remote);
                 }
             }
@@ -86,21 +108,26 @@ impl Round {
         let initial = TextDocument::new(99).unwrap().splice(0, 0, self.text, 0).unwrap().unwrap();
         let mut users = Vec::new();
         for (client, actions) in (1..).zip(&self.users) {
-            let mut user =
-                User { document: TextDocument::load(client, &initial).unwrap(), outbox: Vec::new() };
+            let mut user = User {
+                document: TextDocument::load(client, &initial).unwrap(),
+                outbox: Vec::new(),
+                memory: TableMemory::default(),
+            };
             for action in actions {
                 let edit = perform(&user.document.visible().to_string(), action).unwrap();
+                user.memory.record(&user.document, &edit.splices);
                 let splices = edit.splices.iter().map(|it| (it.chars.clone(), &it.text[..]));
                 user.outbox.extend(user.document.splice_all(splices).unwrap());
             }
             users.push(user);
         }
-        synchronize(&mut users);
+        reconnect(&mut users);
         for index in &self.undoing {
             let (before, user) = (users[*index].document.visible().clone(), &mut users[*index]);
             if let Some(undone) = user.document.undo().unwrap() {
                 user.outbox.push(undone.update);
                 user.repair(&before, &undone.steps, Cause::Undo { had_insertions: undone.had_insertions });
+                user.outbox = vec![yrs::merge_updates_v1(&user.outbox).unwrap()];
             }
             synchronize(&mut users);
         }
@@ -123,22 +150,40 @@ impl Round {
         let halfway =
             self.users.iter().map(|it| own_view(&it[..it.len() / 2])).collect::<Result<Vec<_>, _>>()?;
         let keys: BTreeSet<_> = views.iter().chain([&initial, &actual]).flat_map(Appearance::keys).collect();
+        let actions = || self.users.iter().flatten();
+        let cuts = actions().filter(|it| is_cut(it.2)).count();
+        let may_repeat = cuts > 0 && (actions().count() > 2 || !self.undoing.is_empty());
         for key in keys {
+            let exists = (key.0.clone(), "exists");
+            let is_deleted =
+                initial.contains_key(&exists) && views.iter().any(|it| !it.contains_key(&exists));
+            let is_repeated = may_repeat && actual.contains_key(&(key.0.clone(), "repeated"));
+            if is_repeated && ["repeated", "align"].contains(&key.1)
+                || is_deleted && !actual.contains_key(&exists)
+            {
+                continue;
+            }
             let changers: Vec<_> = (0..views.len())
                 .filter(|it| [views[*it].get(key), halfway[*it].get(key)] != [initial.get(key); 2])
                 .collect();
             let mut meant: Vec<_> = changers
                 .iter()
-                .filter(|it| !self.undoing.contains(it))
+                // Undoing a move copies the text of others, who can then no longer undo it.
+                .filter(|it| !self.undoing.contains(it) || cuts > 0 && **it != self.undoing[0])
                 .map(|it| views[*it].get(key))
                 .collect();
             // Indenting a numbered item writes its marker too, so that user may win.
             let is_renumbered = key.1 == "block" && self.indents_numbered_item();
-            if meant.len() < changers.len().max(1) || is_renumbered {
+            if changers.is_empty()
+                || changers.iter().any(|it| self.undoing.contains(it))
+                || is_renumbered
+                || is_deleted
+            {
                 meant.push(initial.get(key));
             }
             // A new word may take on the formatting that a colleague gave to its surroundings.
-            let inherits = key.0.starts_with('w') && !["exists", "column"].contains(&key.1);
+            let inherits =
+                key.0.starts_with('w') && !["exists", "column", "row", "repeated"].contains(&key.1);
             let is_in_code =
                 FORMATS.contains(&key.1) && key.1 != "code" && actual.contains_key(&(key.0.clone(), "code"));
             if !inherits && !is_in_code && !meant.contains(&actual.get(key)) {
@@ -149,7 +194,7 @@ impl Round {
     }
 }
 
-/// Describes how each word is rendered. Fails if markup shows or a word is repeated.
+/// Describes how each word is rendered. Fails if markup shows, or if a table row has the wrong length.
 fn appearance(text: &str) -> Result<Appearance, String> {
     let (mut words, mut open, mut task) = (Appearance::new(), Vec::new(), None);
     let (mut headers, mut column) = (BTreeMap::new(), 0);
@@ -161,6 +206,13 @@ fn appearance(text: &str) -> Result<Appearance, String> {
         }
         match &event {
             Event::Start(Tag::Table(_)) => headers.clear(),
+            Event::Start(Tag::TableHead | Tag::TableRow) => {
+                let line = &text[lines::at(text, range.start)];
+                let fits = |tag: &Tag<'_>| matches!(tag, Tag::Table(it) if it.len() + 1 == line.matches('|').count());
+                if !line.ends_with('|') || !open.iter().any(|(tag, _)| fits(tag)) {
+                    return Err(format!("the row {line:?} is broken"));
+                }
+            }
             Event::End(TagEnd::TableCell) => column += 1,
             Event::End(TagEnd::TableHead | TagEnd::TableRow) => column = 0,
             Event::Start(Tag::Item) => task = None,
@@ -169,13 +221,16 @@ fn appearance(text: &str) -> Result<Appearance, String> {
         }
         let (Event::Text(content) | Event::Code(content)) = &event else { continue };
         for word in content.split_whitespace() {
-            let mut set = |name, value: String| words.insert((word.to_owned(), name), value);
-            if word.len() != 3
-                || !word.chars().all(char::is_alphanumeric)
-                || set("exists", String::new()).is_some()
-            {
+            let mut set = |name, value: String| {
+                let values: &mut BTreeSet<_> = words.entry((word.to_owned(), name)).or_default();
+                // Only the innermost block counts.
+                values.retain(|_| name != "block");
+                values.replace(value)
+            };
+            if word.len() != 3 || !word.chars().all(char::is_alphanumeric) {
                 return Err(format!("{word:?} shows"));
             }
+            set("exists", String::new()).and_then(|_| set("repeated", String::new()));
             let is_code = matches!(event, Event::Code(_));
             is_code.then(|| set("code", String::new()));
             for (tag, start) in &open {
@@ -206,6 +261,10 @@ fn appearance(text: &str) -> Result<Appearance, String> {
                                 .to_owned()
                         });
                         set("column", if name.starts_with('w') { "new".into() } else { name.clone() });
+                        let line = &text[lines::at(text, range.start)];
+                        let is_same =
+                            |row: &str| row.split(' ').any(|word| word.len() == 3 && line.contains(word));
+                        set("row", format!("{:?}", TABLE.lines().position(is_same)));
                         (name == word).then(|| set("align", format!("{:?}", aligns[column]))).flatten()
                     }
                     _ => None,
@@ -234,6 +293,7 @@ fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Optio
         "type" if random.below(2) == 0 => (start, start, "", format!("{word} ")),
         "type" => (end, end, "", format!(" {word}")),
         _ if FORMATS.contains(&name) => (start, end, name, String::new()),
+        _ if is_cut(name) => (end, end, name, String::new()),
         _ if tables::is_row(&text[line.clone()]) => (end, end, name, format!(" {word}")),
         "enter" | "table" => (line.end, line.end, name, word.to_owned()),
         _ => (end, end, name, String::new()),
@@ -242,9 +302,9 @@ fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Optio
     appearance(&result).is_ok().then_some((action, result))
 }
 
-fn round(seed: u64, names: &[&'static str]) -> Round {
+fn round(seed: u64, names: &[&'static str], documents: &[&'static str]) -> Round {
     let (mut random, count) = (Rng::from_seed(seed), names.len() as u64);
-    let text = DOCUMENTS[(seed / count / count) as usize % DOCUMENTS.len()];
+    let text = documents[(seed / count / count) as usize % documents.len()];
     let mut plans = [vec![seed % count], vec![seed / count % count], Vec::new()];
     let mode = random.below(4);
     if mode == 0 {
@@ -265,13 +325,7 @@ fn round(seed: u64, names: &[&'static str]) -> Round {
         users.push(actions);
     }
     let undoing = [&[0][..], &[1], &[0, 1], &[1, 0]][random.below(4) as usize];
-    let round = Round { text, users, undoing: Vec::new() };
-    // A known fault (docs/decisions/colliding-markup.md): undo can make a nested list start at 2.
-    if mode == 1 && !round.indents_numbered_item() {
-        Round { undoing: undoing.to_vec(), ..round }
-    } else {
-        round
-    }
+    Round { text, users, undoing: if mode == 1 { undoing.to_vec() } else { Vec::new() } }
 }
 
 /// Plays the rounds in both apps. Returns the common text of the users: in Rust, and in TypeScript.
@@ -318,6 +372,25 @@ fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
             "|a|  |b|\n|-| --- |-|\n|-|  |-|\n|  |  | c |",
         ),
         ("|a|b|c|\n|-|-|-|\n|d| |e|", vec![over(10, 11, "", ""), vec![]], "|a|b|c|\n|--|-|\n|d| |e|"),
+        (
+            "|a|b|\n|-|-|\n|c|d|\n|e|f|",
+            vec![vec![at(20, "", "😀")], vec![at(20, "moveRowUp", "")]],
+            "|a|b|\n|-|-|\n|e😀|f|\n|c|d|",
+        ),
+        (
+            "|a|b|\n|-|-|\n|c|d|",
+            vec![vec![at(14, "deleteRow", "")], vec![at(14, "", "at")]],
+            "|a|b|\n|-|-|\n|cat|d|",
+        ),
+        (
+            "| a |\n|-|\n| 5 |\n| 10 |",
+            vec![vec![at(19, "moveRowUp", "")], over(18, 20, "", "20")],
+            "| a |\n|-|\n| 10 |\n| 5 |\n| 20 |",
+        ),
+        ("|a|b|\n|-|-|", vec![vec![at(2, "deleteColumn", "")], vec![at(4, "deleteColumn", "")]], "\n"),
+        ("a b c", vec![over(0, 3, "bold", ""), over(2, 5, "link", "")], "**a** [b c](https://)"),
+        ("a b c", vec![over(0, 3, "code", ""), over(2, 5, "bold", "")], "`a b` **c**"),
+        ("a b c", vec![over(0, 3, "link", ""), over(2, 5, "link", "")], "[a b](https://) [c](https://)"),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
         ("## Intro", vec![vec![at(3, "", "1. ")], vec![]], "## 1. Intro"),
@@ -332,16 +405,57 @@ fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
     }
 }
 
+fn command_names() -> Vec<&'static str> {
+    COMMANDS.iter().map(|(name, _)| *name).chain(["type", "tick"]).collect()
+}
+
 #[test]
 fn every_pair_of_commands_keeps_its_meaning() {
-    let names: Vec<_> = COMMANDS.iter().map(|(name, _)| *name).chain(["type", "tick"]).collect();
-    let seeds = 0..cases((names.len().pow(2) * DOCUMENTS.len()) as u64, 30_000);
+    check_rounds(&command_names(), &DOCUMENTS, cases(None, Some(30_000)));
+}
+
+#[test]
+fn table_commands_keep_every_entry_in_its_row_and_column() {
+    let mut names = command_names();
+    names.retain(|it| {
+        is_cut(it)
+            || it.starts_with("row")
+            || it.starts_with("column")
+            || ["type", "tab", "bold"].contains(it)
+    });
+    check_rounds(&names, &[TABLE], Some(cases(300, 30_000)));
+}
+
+/// Plays `count` rounds in which two users act. Without a count, tries each pair once in each document.
+fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Option<usize>) {
+    let seeds = 0..if count.is_some() { u64::MAX } else { (names.len().pow(2) * documents.len()) as u64 };
     let rounds: Vec<_> = seeds
-        .map(|seed| round(seed, &names))
+        .map(|seed| round(seed, names, documents))
         .filter(|it| it.users.iter().filter(|it| !it.is_empty()).count() > 1)
+        .take(count.unwrap_or(usize::MAX))
         .collect();
+    check_all(&rounds);
+}
+
+#[test]
+fn repairs_that_collide_with_each_other_are_repaired() {
+    let at = |at, name, typed: &str| (at, at, name, typed.to_owned());
+    let rounds = [
+        [at(5, "", " w00"), at(5, "deleteColumn", ""), at(33, "rowBelow", " w21")],
+        [at(71, "columnLeft", " w00"), at(77, "moveRowUp", ""), at(71, "deleteRow", "")],
+        [at(71, "moveRowUp", ""), at(57, "deleteRow", ""), at(57, "columnLeft", " w21")],
+        [at(97, "moveRowUp", ""), at(91, "columnRight", " w20"), at(77, "moveRowUp", "")],
+    ];
+    check_all(&rounds.map(|[online, offline @ ..]| Round {
+        text: TABLE,
+        users: vec![vec![online], vec![], offline.into()],
+        undoing: vec![],
+    }));
+}
+
+fn check_all(rounds: &[Round]) {
     let mut failures = Vec::new();
-    for (round, results) in rounds.iter().zip(play_all(&rounds)) {
+    for (round, results) in rounds.iter().zip(play_all(rounds)) {
         let check = |(app, result): (&str, &String)| {
             Some(format!("{round:?} in {app}: {result:?}: {}\n", round.check(result).err()?))
         };
@@ -354,4 +468,55 @@ fn every_pair_of_commands_keeps_its_meaning() {
         rounds.len(),
         failures.concat()
     );
+}
+
+#[test]
+fn a_table_that_a_script_rewrites_is_left_alone() {
+    for seed in 0..cases(500, 20_000) {
+        let mut random = Rng::from_seed(seed);
+        let mut pick = |count: usize| random.below(count as u64) as usize;
+        let mut grid = vec![vec!["name", "size", "note"], vec!["---"; 3]];
+        grid.extend((0..4).map(|_| Vec::from_iter((0..3).map(|_| ["", "1", "2", "Ann", "Ann 1"][pick(5)]))));
+        let render = |grid: &[Vec<&str>]| {
+            String::from_iter(grid.iter().map(|row| format!("| {} |\n", row.join(" | "))))
+        };
+        let mut document = TextDocument::new(1).unwrap();
+        document.splice(0, 0, &render(&grid), 0).unwrap();
+        for _ in 0..2 {
+            let (row, column) = (2 + pick(grid.len() - 2), pick(grid[0].len()));
+            match pick(6) {
+                0 => drop(grid.remove(row)),
+                1 => grid.iter_mut().for_each(|cells| _ = cells.remove(column)),
+                2 => grid.iter_mut().for_each(|cells| cells.swap(0, column)),
+                3 => grid.iter_mut().for_each(|cells| cells.insert(column + 1, cells[0])),
+                4 => grid.swap(2, row),
+                _ => grid[row][column] = "new",
+            }
+        }
+        let (before, after) = (document.visible().clone(), render(&grid));
+        let mut script = TextDocument::load(2, &document.document().snapshot().unwrap()).unwrap();
+        let old = before.to_string();
+        // The service compares word by word too.
+        let words = [&old, &after].map(|text| {
+            Vec::from_iter(
+                text.as_bytes().chunk_by(|a, b| a.is_ascii_whitespace() == b.is_ascii_whitespace()),
+            )
+        });
+        let bytes = |side: usize, of: std::ops::Range<usize>| {
+            words[side][..of.start].concat().len()..words[side][..of.end].concat().len()
+        };
+        let mut at = 0;
+        let hunks = similar::capture_diff_slices(similar::Algorithm::Myers, &words[0], &words[1])
+            .into_iter()
+            .filter_map(|it| {
+                let (range, text) =
+                    (at..at + bytes(0, it.old_range()).len(), &after[bytes(1, it.new_range())]);
+                at += text.len();
+                (it.tag() != similar::DiffTag::Equal).then_some((range, text))
+            });
+        let Some(update) = script.splice_all(hunks).unwrap() else { continue };
+        let (steps, _) = document.apply(&[&update]);
+        repair(&mut document, &before, &steps, Cause::Reconnect, &mut TableMemory::default()).unwrap();
+        assert_eq!(document.visible().to_string(), after, "seed {seed}: {old:?} {steps:?}");
+    }
 }

@@ -9,9 +9,11 @@
 //!
 //! - `records`: the stored records, and their index. `tracking`: keeps them in step with edits.
 //! - `seen`: how much of the document a user had seen.
+//! - `tears`: a second kind of conflict, between a move and a range.
 
 mod records;
 mod seen;
+mod tears;
 mod tracking;
 
 use std::collections::BTreeSet;
@@ -21,13 +23,16 @@ use records::{RecordKey, as_rewrite};
 pub(crate) use records::{Records, Target};
 pub use seen::Seen;
 use serde::{Deserialize, Serialize};
+pub(crate) use tears::Tears;
 pub(crate) use tracking::{Tracker, WriteKind, Written};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, ReadTxn, TransactionMut};
 
 use crate::document::read;
-use crate::{Cell, Dimension, DimensionKey, Edit, EditError, Locale, Position, SheetDocument, formula, key};
+use crate::{
+    Axis, Cell, Dimension, DimensionKey, Edit, EditError, Locale, Position, SheetDocument, formula, key,
+};
 
 /// The maximum number of conflicts that are listed, or resolved, at a time.
 pub const CONFLICTS_LISTED_MAX: usize = 100;
@@ -38,13 +43,13 @@ const LISTED_CHARS_MAX: usize = 500;
 /// The unresolved conflicts of a workbook.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflicts {
-    /// The first 100, ordered by sheet, row and column.
+    /// The first 100: conflicts with moves, and then values by sheet, row and column.
     pub conflicts: Vec<Conflict>,
     /// The number of all conflicts.
     pub total: usize,
 }
 
-/// A value that was replaced or deleted by a user who had not seen it.
+/// A value that was replaced or deleted, or a range that was changed, by a user who had not seen it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct Conflict {
     /// Identifies the conflict in `resolve_conflicts`.
@@ -56,6 +61,10 @@ pub struct Conflict {
     pub cell: Option<String>,
     /// What was deleted together with the cell, or null.
     pub deleted: Option<DeletedPart>,
+    /// Null, or what another user moved at the same time. Then `lost` is a range as it was meant, and
+    /// `current` is that range now. Both are empty if there is nothing to restore, as for a row that was left
+    /// behind.
+    pub moved: Option<Axis>,
     /// The value that is not visible.
     pub lost: AuthoredValue,
     /// The cell's current value. After a deletion it is empty, and its author is the user who deleted.
@@ -101,14 +110,17 @@ impl SheetDocument {
         };
         let mut open: Vec<&RecordKey> = self.tracker.open().collect();
         open.sort_by_cached_key(|record| place(record));
-        let listed = open.iter().take(CONFLICTS_LISTED_MAX);
-        self.document
-            .read(|txn| listed.map(|record| self.describe(txn, record, locale)).collect())
-            .map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total: open.len() })
+        let total = self.tears.open().count() + open.len();
+        let tears = self.tears.open().filter_map(|(id, tear)| self.describe_tear(id, tear));
+        let listed = self.document.read(|txn| {
+            let values = open.iter().map(|record| self.describe(txn, record, locale));
+            tears.chain(values).take(CONFLICTS_LISTED_MAX).collect()
+        });
+        listed.map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total })
     }
 
     /// Resolves conflicts in one undo step. Of several lost values of one cell, only the first is restored,
-    /// and the others stay unresolved.
+    /// and the others stay unresolved. So do conflicts that have nothing to restore.
     ///
     /// # Errors
     ///
@@ -119,7 +131,12 @@ impl SheetDocument {
             return Err(EditError::TooLarge);
         }
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
-        for id in ids {
+        let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
+        let kept = Vec::from_iter(
+            tears.iter().filter(|_| keep == ConflictSide::Current).flat_map(|id| self.tears.listed_as(id)),
+        );
+        resolved.extend(kept.iter().map(String::as_str));
+        for id in values {
             let record =
                 RecordKey::parse(id).filter(|it| self.tracker.is_open(it)).ok_or(EditError::NoConflict)?;
             if keep == ConflictSide::Current {
@@ -143,6 +160,9 @@ impl SheetDocument {
         };
         // In a restored sheet, the cell's row may turn out to be deleted too.
         self.write_as(WriteKind::IntoDeleted, |document| document.change(&mut edit, resolve))?;
+        for id in tears {
+            self.restore_range(&mut edit, id)?;
+        }
         Ok(edit)
     }
 
@@ -174,6 +194,7 @@ impl SheetDocument {
                 Target::Column(_) => DeletedPart::Column,
                 Target::Sheet | Target::Cell(_) => DeletedPart::Sheet,
             }),
+            moved: None,
             lost: side(self.records.value(record), Some(*batch)),
             current: side(current.as_ref(), rival.map(|(rival, _)| rival.batch)),
         }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use rustidocs_document::roots::{CELL_WRITES, RESOLVED_CONFLICTS};
@@ -19,6 +20,7 @@ use yrs::{
 };
 
 use super::Seen;
+use super::tears::TEAR;
 use crate::document::read;
 use crate::edit::base36;
 use crate::{SheetId, key};
@@ -82,6 +84,7 @@ pub(crate) struct Records {
     /// The time of each replica's latest batch.
     latest: BTreeMap<ClientId, u64>,
     stale: Arc<Mutex<Stale>>,
+    confirmations_changed: Arc<AtomicBool>,
 }
 
 impl Records {
@@ -103,12 +106,19 @@ impl Records {
                 }
             }
         });
-        let sink = stale.clone();
+        let confirmations_changed = Arc::<AtomicBool>::default();
+        let (sink, flag) = (stale.clone(), confirmations_changed.clone());
         resolved.observe(RESOLVED_CONFLICTS, move |txn, event| {
+            flag.fetch_or(event.keys(txn).keys().any(|id| id.starts_with(TEAR)), Ordering::Relaxed);
             sink.lock().resolved.extend(event.keys(txn).keys().filter_map(|id| RecordKey::parse(id)));
         });
         let (values, batches, latest) = Default::default();
-        Records { root, resolved, values, batches, latest, stale }
+        Records { root, resolved, values, batches, latest, stale, confirmations_changed }
+    }
+
+    /// Returns true if a tear was confirmed or reopened since the last call.
+    pub(super) fn take_confirmations_changed(&self) -> bool {
+        self.confirmations_changed.swap(false, Ordering::Relaxed)
     }
 
     /// Updates the index. Returns the targets whose records were added, removed, resolved or reopened.

@@ -50,9 +50,9 @@ pub(crate) struct Tracker {
     /// Unresolved records whose values are not visible. False for a formula that is only anchored differently
     /// from the current one. It becomes a conflict if their ranges drift apart.
     lost: BTreeMap<RecordKey, bool>,
-    writer: String,
+    pub(super) writer: String,
     seen: Option<Seen>,
-    kind: WriteKind,
+    pub(crate) kind: WriteKind,
     /// The last value that this replica replaced in each target, with its author.
     replaced: BTreeMap<(SheetId, Target), (Any, String)>,
     /// The user who wrote this replica's batches after each time.

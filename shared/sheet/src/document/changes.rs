@@ -1,19 +1,12 @@
 //! Changes of a transaction. The grid redraws them, and the engine computes them again.
 
+use rustidocs_document::guard::Broken;
+use shared::limits::PIECE_BYTES;
 use shared::messages::msgid;
 
 use crate::grid::cell_map::CellKey;
 use crate::grid::range::Position;
 use crate::workbook::SheetId;
-
-/// Words for [`Change::Reordered`].
-pub const REORDERED: &str = msgid(
-    "Two people sorted or moved the same rows or columns at the same time. Check that sums still have all their cells.",
-);
-
-/// Words for [`Change::Torn`]. `{cells}` stands for the names of the cells.
-pub const TORN: &str =
-    msgid("Somebody sorted or moved rows or columns at the same time. Check the ranges in {cells}.");
 
 /// Words for [`Edit::is_partial`].
 pub const PARTIAL: &str = msgid("Somebody else has worked on this since. That part stays as it is.");
@@ -25,12 +18,6 @@ pub enum Change {
     Sheets,
     /// Rows or columns of a sheet were added, removed, moved or restyled.
     Dimension(SheetId),
-    /// Two users moved the same lines concurrently, so ranges may have lost some of them. Or a sort that
-    /// rewrote running totals overlapped with a concurrent change of the order.
-    Reordered(SheetId),
-    /// A user moved lines without knowing all edits, and ranges have other lines now. The
-    /// text has the first cells and names with such a range: `B9, C9`.
-    Torn(String),
     /// These cells have new content.
     Cells(SheetId, Vec<CellKey>),
     /// These cells have a new style. `None` means any cell of the sheet.
@@ -74,6 +61,21 @@ impl Edit {
         self.changes.extend(later.changes);
         self.extended_totals.extend(later.extended_totals);
         self.is_partial |= later.is_partial;
+    }
+
+    /// Merges the updates from the index `first` on, so that peers apply them together, unless they are
+    /// large.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] if an update is malformed.
+    pub fn merge_updates(&mut self, first: usize) -> Result<(), Broken> {
+        let updates = &self.updates[first..];
+        if updates.len() > 1 && updates.iter().map(Vec::len).sum::<usize>() <= PIECE_BYTES {
+            let merged = yrs::merge_updates_v1(updates).map_err(|_| Broken)?;
+            self.updates.splice(first.., [merged]);
+        }
+        Ok(())
     }
 
     /// Returns the number of cells with new content.

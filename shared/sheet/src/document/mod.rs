@@ -5,7 +5,6 @@ pub mod genesis;
 pub(crate) mod growth;
 pub(crate) mod observed;
 pub(crate) mod read;
-pub(crate) mod torn;
 pub(crate) mod undo_stacks;
 
 use std::sync::Arc;
@@ -16,18 +15,16 @@ use rustidocs_document::guard::{Applied, Broken, Document};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::Direction;
 use rustidocs_document::update::BadUpdate;
-use shared::limits::PIECE_BYTES;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::conflict::{Records, Tracker, Written};
+use super::conflict::{Records, Tears, Tracker, WriteKind, Written};
 use super::entry::InputContext;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
 use changes::{Change, Edit};
 use genesis::genesis;
 use observed::{Others, Sink};
-use torn::NewOrder;
 use undo_stacks::{AuthorId, UndoStacks};
 
 /// A sheet document with its workbook.
@@ -42,8 +39,7 @@ pub struct SheetDocument {
     pub(super) records: Records,
     pub(super) tracker: Tracker,
     touched: Sink,
-    /// A sort or a move of others whose last update is still missing.
-    new_order: Option<NewOrder>,
+    pub(super) tears: Tears,
     pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
 
@@ -97,7 +93,7 @@ impl SheetDocument {
             others,
             workbook,
             touched,
-            new_order: None,
+            tears: Tears::default(),
             undo_stacks,
             records,
             tracker: Tracker::default(),
@@ -131,22 +127,7 @@ impl SheetDocument {
         if self.document.is_broken() {
             return (Vec::new(), results);
         }
-        let placed = std::mem::take(&mut self.touched.lock().placed);
-        let has_placed = !placed.is_empty();
-        NewOrder::record(&mut self.new_order, &self.workbook, placed);
-        let mut changes = self.follow().unwrap_or_default();
-        if let Some(mut order) = self.new_order.take() {
-            for sheet in order.repeating(&self.workbook).filter(|_| has_placed) {
-                self.undo_stacks.lock().reordered_twice(sheet);
-            }
-            if self.document.read(|txn| order.waits(|id| read::is_moving(txn, &self.sheets, id))) == Ok(true)
-            {
-                self.new_order = Some(order);
-            } else {
-                changes.extend(order.warnings(&self.workbook));
-            }
-        }
-        (changes, results)
+        (self.follow().unwrap_or_default(), results)
     }
 
     /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
@@ -190,13 +171,12 @@ impl SheetDocument {
         let sheets = &self.sheets;
         let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
         let (written, mut changes) = self.update_workbook()?;
-        let updates: Vec<_> = update.into_iter().chain(self.record(&written)?).collect();
-        if updates.len() > 1 && updates.iter().map(Vec::len).sum::<usize>() <= PIECE_BYTES {
-            // A replica that had only the first one would briefly show a conflict.
-            edit.updates.push(yrs::merge_updates_v1(&updates).map_err(|_| Broken)?);
-        } else {
-            edit.updates.extend(updates);
-        }
+        let first = edit.updates.len();
+        edit.updates.extend(update.into_iter().chain(self.record(&written)?));
+        // Undo can bring back a range from before another user's move.
+        edit.updates.extend(self.update_tears(&mut changes, self.tracker.kind != WriteKind::Undo)?);
+        // A replica that had only the first one would briefly show a conflict.
+        edit.merge_updates(first)?;
         self.update_conflicts(written, &mut changes)?;
         edit.changes.extend(changes);
         Ok(())
@@ -223,6 +203,7 @@ impl SheetDocument {
     pub(super) fn follow(&mut self) -> Result<Vec<Change>, Broken> {
         let (written, mut changes) = self.update_workbook()?;
         self.update_conflicts(written, &mut changes)?;
+        self.update_tears(&mut changes, false)?;
         Ok(changes)
     }
 

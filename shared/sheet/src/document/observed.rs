@@ -9,7 +9,6 @@ use yrs::{Any, DeepObservable, MapRef, Observable, Out, ReadTxn, TransactionMut}
 
 use super::changes::Change;
 use super::read;
-use super::torn::Placed;
 use crate::conflict::{Target, Written};
 use crate::data::{notes, validation};
 use crate::grid::dimension::Axis;
@@ -26,7 +25,6 @@ pub(crate) struct Touched {
     notes: bool,
     validations: bool,
     by_sheet: BTreeMap<SheetId, TouchedSheet>,
-    pub(crate) placed: Vec<Placed>,
 }
 
 #[derive(Debug, Default)]
@@ -108,8 +106,8 @@ impl Touched {
             [PathSegment::Key(id), PathSegment::Key(part)] => {
                 let sheet = self.by_sheet.entry(id.clone()).or_default();
                 match &**part {
-                    key::ROWS => self.placed.push((id.clone(), Axis::Row, sheet.rows.note(txn, event))),
-                    key::COLS => self.placed.push((id.clone(), Axis::Col, sheet.cols.note(txn, event))),
+                    key::ROWS => sheet.rows.note(txn, event),
+                    key::COLS => sheet.cols.note(txn, event),
                     key::ROW_ATTRIBUTES => sheet.row_attributes.extend(keys()),
                     key::COL_ATTRIBUTES => sheet.col_attributes.extend(keys()),
                     key::CELLS => sheet.cells.extend(keys()),
@@ -198,8 +196,8 @@ impl Touched {
 }
 
 impl OrderChange {
-    /// Records a change. Returns the ids that were added.
-    fn note(&mut self, txn: &TransactionMut<'_>, event: &Event) -> Vec<Arc<str>> {
+    /// Records a change.
+    fn note(&mut self, txn: &TransactionMut<'_>, event: &Event) {
         use yrs::types::Change::{Added, Retain};
         let delta = if let Event::Array(event) = event { event.delta(txn) } else { &[] };
         let values =
@@ -208,11 +206,10 @@ impl OrderChange {
         let ids: Vec<Arc<str>> = values.filter_map(id).collect();
         *self = match (&*self, delta) {
             (OrderChange::None, [Retain(entry), Added(values)]) if values.len() == ids.len() => {
-                OrderChange::Inserted(*entry as usize, ids.clone())
+                OrderChange::Inserted(*entry as usize, ids)
             }
             _ => OrderChange::Other,
         };
-        ids
     }
 }
 
@@ -228,8 +225,7 @@ impl TouchedSheet {
         let axes = [(Axis::Row, self.rows, self.row_attributes), (Axis::Col, self.cols, self.col_attributes)];
         let lines =
             axes.iter().any(|(_, order, attributes)| *order != OrderChange::None || !attributes.is_empty());
-        let (arrangement, conflicts) =
-            (lines.then(|| sheet.rows.arrangement().clone()), sheet.rows.sorts.conflicts);
+        let arrangement = lines.then(|| sheet.rows.arrangement().clone());
         for (axis, order, attributes) in axes {
             let dimension = if axis == Axis::Row { &mut sheet.rows } else { &mut sheet.cols };
             let is_followed = match order {
@@ -247,7 +243,6 @@ impl TouchedSheet {
         if let Some(before) = arrangement {
             sheet.follow_sorts(&before);
             changes.push(Change::Dimension(id.clone()));
-            changes.extend((sheet.rows.sorts.conflicts > conflicts).then(|| Change::Reordered(id.clone())));
         }
         let (has_cells, has_styles) = (!self.cells.is_empty(), !self.styles.is_empty());
         // `None` if whole rows or columns have changed.

@@ -19,6 +19,7 @@ use crate::grid::anchor::MARK;
 use crate::grid::cell::Cell;
 use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
+use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::key;
 use crate::style::rules::{self, Entry, Kept};
@@ -195,6 +196,12 @@ fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
             text(value.cloned()).and_then(|json| serde_json::from_str::<LogEntry<String>>(&json).ok());
         let entry = entry.map(|entry| entry.map(|id| lines.intern(&id)));
         return Arc::make_mut(&mut lines.sorts).set(key, entry);
+    }
+    if key.ends_with(MOVE) {
+        let moved = text(value.cloned()).and_then(|json| serde_json::from_str::<Move<String>>(&json).ok());
+        let moved = moved.map(|moved| (key.to_owned(), Arc::new(moved.map(|id| lines.intern(&id)))));
+        Arc::make_mut(&mut lines.moves).remove(key);
+        return Arc::make_mut(&mut lines.moves).extend(moved);
     }
     if key.ends_with(MARK) {
         return lines.set_mark(id, value.map(|value| flag(Some(value.clone()))));
@@ -389,11 +396,6 @@ pub(crate) fn part<T: ReadTxn>(txn: &T, map: &MapRef, key: &str) -> Option<MapRe
 /// Returns a shared map inside the sheet with this id.
 pub(crate) fn part_of<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, key: &str) -> Option<MapRef> {
     part(txn, &part(txn, sheets, id)?, key)
-}
-
-/// Returns true if a sort or a move in the sheet with this id has begun and not ended.
-pub(crate) fn is_moving<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str) -> bool {
-    part(txn, sheets, id).is_some_and(|sheet| flag(sheet.get(txn, key::MOVING)))
 }
 
 /// Returns the id of the edit that made a shared type. `None` for a root type.

@@ -17,6 +17,7 @@ use yrs::types::{EntryChange, Event, PathSegment};
 use yrs::{Any, DeepObservable, MapRef, Out, TransactionMut};
 
 use crate::grid::dimension::{Axis, DimensionKey};
+use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::SORT;
 use crate::workbook::SheetId;
 use crate::{SHEETS, key};
@@ -83,8 +84,9 @@ pub(crate) struct Write {
 pub(crate) struct Reordering {
     pub(crate) sheet: SheetId,
     pub(crate) axis: Axis,
-    /// The moved slots, if they are rows.
-    pub(crate) rows: Vec<DimensionKey>,
+    /// The move, and its key in the log.
+    pub(crate) moved: Move,
+    pub(crate) key: String,
     pub(crate) step: ListUndoEntry,
 }
 
@@ -167,13 +169,6 @@ impl UndoStacks {
         self.end_step();
     }
 
-    /// Records that another replica has moved the same lines of a sheet at the same time.
-    pub(crate) fn reordered_twice(&mut self, sheet: &str) {
-        for axis in [Axis::Row, Axis::Col] {
-            self.versions.remove(&order_path(sheet, axis));
-        }
-    }
-
     /// Takes the next step of the current author, without the entries that others have written since. The
     /// flag is true if there were none of these.
     pub(crate) fn pop(&mut self, direction: Direction) -> Option<(UndoEntry, bool)> {
@@ -247,10 +242,10 @@ impl UndoStacks {
             changes.keys().for_each(|key| _ = versions.remove(key));
         }
         if let [_, sheet, part] = &path[..]
-            && **part == *key::ROW_ATTRIBUTES
-            && changes.keys().any(|key| key.ends_with(SORT))
+            && changes.keys().any(|key| key.ends_with(SORT) || key.ends_with(MOVE))
         {
-            self.versions.remove(&order_path(sheet, Axis::Row));
+            let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
+            self.versions.remove(&order_path(sheet, axis));
         }
         // Another program may replace a whole map.
         for (key, change) in changes {

@@ -172,7 +172,12 @@ impl SheetDocument {
     ) -> Result<(), EditError> {
         let rows = &self.sheet(sheet)?.rows;
         let slot = rows.slot_at(row).ok_or(EditError::Beyond)?;
-        let old = rows.marks(tag).filter(|mark| mark.0 != slot && mark.1 == is_bottom);
+        let line = |slot| rows.arrangement().rows.row(slot);
+        // A mark on a deleted row further up still includes rows that others insert below it concurrently.
+        let tops = rows.marks(tag).filter(|mark| !mark.1 && rows.position(line(mark.0)).is_none());
+        let top = tops
+            .fold(slot, |top, mark| if rows.comes_before(line(mark.0), line(top)) { mark.0 } else { top });
+        let old = rows.marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_bottom);
         let mut writes: Vec<_> = old.map(|(old, _)| (rows.mark_key(old, tag), None)).collect();
         writes.push((rows.mark_key(slot, tag), Some(Any::Bool(is_bottom))));
         self.put_attributes(edit, sheet, Axis::Row, writes)

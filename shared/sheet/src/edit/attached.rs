@@ -12,7 +12,7 @@ use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
 use crate::data::validation::{DataValidation, Source};
 use crate::document::read;
-use crate::style::rules::{Entry, KEY};
+use crate::style::rules::{Entry, KEY, Operand};
 use crate::{DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula, key};
 
 /// What lies on a sheet, by its ids.
@@ -101,8 +101,15 @@ impl SheetDocument {
             if !before.reanchor && here.range_of(kept.corners) == Some(range) {
                 continue;
             }
+            let (mut rule, home) =
+                (kept.rule.clone(), here.key_at(range.first_row, range.first_col).map(|key| (here, key)));
+            if let Some(tagged) =
+                rule.formula().and_then(|stored| self.workbook.with_table_tags(stored, home))
+            {
+                rule.values = vec![Operand::Text(tagged)];
+            }
             let Some(range) = here.corners(range, here.growth_tag(range)) else { continue };
-            let entry = Entry { range, order: kept.order, rule: kept.rule.clone() };
+            let entry = Entry { range, order: kept.order, rule };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
                 rules.push((format!("{KEY}{id}"), json));
@@ -168,10 +175,7 @@ impl SheetDocument {
             for (_, ends, range) in before.iter().filter(|(of, ..)| *of == axis) {
                 let known = lines.stored_group(*ends);
                 let (Some(collapsed), Some(range)) = (known, map(*range)) else { continue };
-                let (first, last) = match axis {
-                    Axis::Row => (range.first_row, range.last_row),
-                    Axis::Col => (range.first_col, range.last_col),
-                };
+                let (first, last) = range.span(axis);
                 if lines.anchored_span(*ends, "") == Some((first, last)) {
                     continue;
                 }
@@ -206,12 +210,7 @@ fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> 
     let of = |axis: Axis| {
         let lines = here.dimension(axis);
         lines.stored_groups().filter_map(move |(ends, _)| {
-            let (first, last) = lines.anchored_span(ends, "")?;
-            let range = match axis {
-                Axis::Row => CellRange { first_row: first, last_row: last, ..whole },
-                Axis::Col => CellRange { first_col: first, last_col: last, ..whole },
-            };
-            Some((axis, ends, range))
+            Some((axis, ends, whole.with_span(axis, lines.anchored_span(ends, "")?)))
         })
     };
     of(Axis::Row).chain(of(Axis::Col)).collect()

@@ -7,6 +7,7 @@ use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_M
 use yrs::Map;
 
 use super::inherited::inherited;
+use super::relative::{PendingFormulas, has_relative_anchors};
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
 use crate::conflict::{Target, WriteKind};
@@ -256,21 +257,34 @@ impl SheetDocument {
         contents: Vec<(Position, Typed)>,
     ) -> Result<(), EditError> {
         let mut cells = Vec::with_capacity(contents.len());
-        let mut filled = Vec::new();
+        let (here, mut filled, mut originals) = (self.sheet(sheet)?, Vec::new(), Vec::new());
+        let formulas = PendingFormulas::new(&self.workbook, here, &contents);
+        // The formula that the others were copied from needs relative anchors too.
+        let original = |at: Position| {
+            let key = here.key_at(at.row, at.col).filter(|_| !formulas.is_written(at))?;
+            let old = here.cell(key).filter(|cell| !has_relative_anchors(cell))?;
+            Some((shared_key(here, key), Some(here.with_relative_anchors(old, key)?)))
+        };
         for (at, typed) in contents {
-            let here = self.sheet(sheet)?;
             let key = match here.key_at(at.row, at.col) {
                 Some(key) => key,
                 // Cells after the end are empty already.
                 None if typed == Typed::Nothing => continue,
                 None => return Err(EditError::Beyond),
             };
-            let cell = self.cell_of(here, key, typed)?;
+            let mut cell = self.cell_of(here, key, typed)?;
+            if let Some(anchored) = cell.as_ref().and_then(|cell| here.with_relative_anchors(cell, key))
+                && let Some(copy) = formulas.adjacent_copy(at)
+            {
+                originals.extend(original(copy));
+                cell = Some(anchored);
+            }
             if here.cells.get(&key) != cell.as_ref() {
                 filled.extend(cell.is_some().then_some(at));
                 cells.push((shared_key(here, key), cell));
             }
         }
+        self.rewrite_formulas(edit, sheet, originals)?;
         self.put_cells(edit, sheet, cells)?;
         self.uncover(edit, sheet, &filled)
     }

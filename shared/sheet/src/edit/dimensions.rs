@@ -316,7 +316,7 @@ impl SheetDocument {
     }
 
     /// Sets attributes of lines, or removes them. Each key is an id and the name of an attribute.
-    pub(super) fn put_attributes(
+    pub(crate) fn put_attributes(
         &mut self,
         edit: &mut Edit,
         sheet: &str,

@@ -12,6 +12,7 @@
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
 //! - `reorder`: moves lines. `filters`: filters for everybody. `filling`: continues series.
 //! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
+//! - `relative`: keeps running totals correct through concurrent sorts.
 //! - `clipboard`: copies and pastes ranges, also from other programs. `moving`: pastes cut cells.
 //! - `imported`: fills a new document with the content of a file.
 //! - `restoring`: brings back a version. `reverting`: takes back the edits of one author.
@@ -32,6 +33,7 @@ mod moving;
 mod names;
 mod notes;
 mod outline;
+mod relative;
 mod reorder;
 mod replacing;
 mod restoring;
@@ -109,7 +111,7 @@ pub enum EditError {
 }
 
 impl SheetDocument {
-    fn sheet(&self, id: &str) -> Result<&Sheet, EditError> {
+    pub(crate) fn sheet(&self, id: &str) -> Result<&Sheet, EditError> {
         self.workbook.sheet(id).ok_or(EditError::NoSheet)
     }
 }

@@ -155,7 +155,7 @@ impl SheetDocument {
             let there = into.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
             let cell = from.cell(*key).map(|cell| match cell {
                 Cell::Formula(stored) => {
-                    let moved = moved.formula(stored, Some(from.id()), Some(sheet));
+                    let moved = moved.formula(stored, Some(from.id()), true);
                     Cell::Formula(moved.map_or_else(|| stored.clone(), Into::into))
                 }
                 cell => cell.clone(),
@@ -179,15 +179,15 @@ impl SheetDocument {
         let follows = self.followers(&moved, &taken, &left);
         let names = self.workbook.names.iter();
         let names =
-            names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, None)?)));
+            names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, false)?)));
         let names: Vec<(String, String)> = names.collect();
         let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
             let mut new = list.clone();
-            if let Some(cells) = moved.formula(&list.cells, None, None) {
+            if let Some(cells) = moved.formula(&list.cells, None, false) {
                 new.cells = cells;
             }
             if let Source::Cells(stored) = &list.source
-                && let Some(stored) = moved.formula(stored, None, None)
+                && let Some(stored) = moved.formula(stored, None, false)
             {
                 new.source = Source::Cells(stored);
             }
@@ -247,7 +247,7 @@ impl SheetDocument {
             let id = sheet.id();
             let follows = sheet.cells().filter_map(|(key, cell)| {
                 let Cell::Formula(stored) = cell else { return None };
-                let formula = moved.formula(stored, Some(id), Some(id))?;
+                let formula = moved.formula(stored, Some(id), false)?;
                 let key = shared_key(sheet, key);
                 let is_moved = id == moved.to.id() && taken.contains(&key)
                     || id == moved.from.id() && left.contains(&key);
@@ -262,9 +262,10 @@ impl SheetDocument {
 }
 
 impl Moved<'_> {
-    /// Returns a stored formula with its new references, or `None` if nothing changes. `home` and `new_home`
-    /// are its old and new sheet, or `None` for a name, which belongs to no sheet.
-    fn formula(&self, stored: &str, home: Option<&str>, new_home: Option<&str>) -> Option<String> {
+    /// Returns a stored formula with its new references, or `None` if nothing changes. `home` is its
+    /// sheet, or `None` for a name. `is_moved` is true if the formula itself moves.
+    fn formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
+        let new_home = if is_moved { Some(&**self.to.id()) } else { home };
         let mut changed = false;
         let mut out = String::with_capacity(stored.len() + 16);
         for piece in pieces(stored) {
@@ -281,6 +282,15 @@ impl Moved<'_> {
                         if store_reference(&mut out, named, self.to, &target, tag.as_deref()).is_none() {
                             out.push_str(REF_ERROR);
                         }
+                        changed = true;
+                        continue;
+                    }
+                    // A relative anchor would still name the old cell of its formula.
+                    if is_source && is_moved && reference.is_relative() {
+                        let named = sheet.filter(|_| sheet != new_home);
+                        shown(self.from, &reference)
+                            .and_then(|target| store_reference(&mut out, named, self.from, &target, None))
+                            .unwrap_or_else(|| out.push_str(REF_ERROR));
                         changed = true;
                         continue;
                     }

@@ -2,24 +2,43 @@
 //!
 //! Rows that move within a table or a summed list only trade slots, like sorted ones, which tears nothing.
 //! Any other move reorders the slots themselves, and re-anchors every range that it knows. A range that is
-//! written concurrently may lose lines; its author gets a warning ([`Change::Torn`](crate::Change::Torn)).
+//! written concurrently may lose lines; that is listed as a [conflict](crate::conflict).
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
 
+use super::attached::Attached;
 use super::cells::shared_key;
 use super::dimensions::put_before;
-use super::{Axis, CellRange, EditError};
+use super::relative::{has_relative_anchors, is_offset};
+use super::{Axis, CellRange, EditError, Position};
+use crate::document::undo_stacks::Reordering;
 use crate::entry::Typed;
+use crate::formula::convert::shifted;
 use crate::grid::address::{Corner, Part, Reference};
 use crate::grid::cell::Cell;
+use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::LogEntry;
 use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, Table, formula};
 
 /// Formulas as they must read after lines have changed their order.
 type Wanted = Vec<(SheetId, CellKey, String)>;
+
+/// The first and the last position of a range on one axis.
+type Span = (usize, usize);
+
+/// The ranges that refer to a sheet. Tables and attachments still have their old spans.
+struct PlannedRanges<'a> {
+    axis: Axis,
+    span: &'a dyn Fn(Span) -> Span,
+    wanted: Wanted,
+    names: Vec<(String, String)>,
+    tables: Vec<Table>,
+    attached: Attached,
+}
 
 impl SheetDocument {
     /// Keeps the number of frozen lines, although the last one may have moved.
@@ -65,25 +84,51 @@ impl SheetDocument {
         if here.merges().any(|merged| moving.tears(axis, merged)) {
             return Err(EditError::Merged);
         }
-        let (attached, frozen) = (self.attached(here), lines.frozen());
-        let follow = |target: &Reference| {
-            moving.observe(CellRange::from(target));
-            Some(moving.reference(axis, target))
-        };
-        let formulas = self.workbook.sheets().iter().flat_map(|home| {
-            home.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_))).map(move |(key, _)| (home, key))
+        let running = RefCell::new(BTreeSet::new());
+        let filled =
+            if axis == Axis::Row { self.running_columns(here, moving.affected()) } else { BTreeSet::new() };
+        let span = |span| moving.span(span);
+        let ranges = self.plan_ranges(here, axis, &span, |at, target| {
+            let is_running = |(row, col): &(usize, usize)| {
+                filled.contains(col)
+                    && is_offset(target, *row)
+                    && [*row, row + 1]
+                        .into_iter()
+                        .any(|row| self.workbook.is_filled_down(here, Position { row, col: *col }))
+            };
+            // A running total keeps its pattern, as in a sort.
+            if let Some((row, col)) = at.filter(is_running) {
+                running.borrow_mut().extend(here.key_at(row, col));
+                moving.is_enclosed.set(true);
+                return shifted(target, moving.place(row) as isize - row as isize, 0);
+            }
+            let range = CellRange::from(target);
+            // So the closing balance is still in the last row.
+            if range.cells() == 1
+                && filled.contains(&range.first_col)
+                && at.is_none_or(|at| at.0 != range.first_row)
+            {
+                return Some(*target);
+            }
+            moving.observe(range.span(axis));
+            Some(with_span(axis, target, &span))
         });
-        let wanted = self.wanted(here, formulas, |_, target| follow(target));
-        let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
-        let names = names
-            .filter_map(|(name, shown)| Some((name.to_owned(), mapped(&shown, here, false, follow)?)))
-            .collect();
-        let tables = here.tables.iter().map(|it| Table { range: moving.range(axis, it.range), ..it.clone() });
-        let tables: Vec<_> = tables.collect();
-        here.tables.iter().for_each(|table| moving.observe(table.range));
-        let rotation = moving.rotation(here).filter(|_| axis == Axis::Row);
+        here.tables.iter().for_each(|table| moving.observe(table.range.span(axis)));
+        let neighbours =
+            |before: usize, after| (before.checked_sub(1).and_then(|at| lines.slot_at(at)), after);
+        let entry = Move {
+            time: 0,
+            is_undone: false,
+            author: String::new(),
+            slots: moved.iter().copied().collect(),
+            ends: [moved[0], moved[moved.len() - 1]],
+            from: neighbours(at, lines.slot_at(moving.from.end).unwrap_or(before)),
+            to: neighbours(to, before),
+            strands: moved.len() > 1 || moving.has_range_end.get(),
+        };
+        let rotation = (axis == Axis::Row).then(|| moving.rotation(here)).flatten();
         let rotation = rotation.map(|entry| self.log_writes(lines, entry)).transpose()?;
-        let mut edit = self.begin();
+        let (frozen, mut edit, mut undo) = (lines.frozen(), self.begin(), None);
         if let Some(writes) = rotation {
             self.mark_moving(&mut edit, sheet, true)?;
             self.put_attributes(&mut edit, sheet, axis, writes)?;
@@ -91,12 +136,91 @@ impl SheetDocument {
         } else {
             let rows = if axis == Axis::Row { moved } else { Vec::new() };
             self.settle(&mut edit, sheet, axis, before)?;
-            self.reorder(&mut edit, sheet, axis, &rows, |txn, order| put_before(txn, order, &next, ids))?;
+            self.mark_moving(&mut edit, sheet, true)?;
+            undo = self.reorder(&mut edit, sheet, axis, |txn, order| put_before(txn, order, &next, ids))?;
             self.remove_marks(&mut edit, sheet, &rows)?;
             self.hold(&mut edit, sheet, rows)?;
         }
+        self.put_ranges(&mut edit, sheet, ranges, &running.take())?;
+        self.keep_frozen(&mut edit, sheet, axis, frozen)?;
+        if let Some(step) = undo {
+            // This confirms the ranges that it finds, so their old ends must be gone by now.
+            let key = self.log_key(0, MOVE);
+            self.log_move(&mut edit, (sheet, axis), &key, entry.clone())?;
+            self.undo_stacks.lock().reordered(Reordering {
+                sheet: sheet.into(),
+                axis,
+                moved: entry,
+                key,
+                step,
+            });
+        }
+        self.mark_moving(&mut edit, sheet, false)?;
+        Ok(edit)
+    }
+
+    /// Gives other ends to all ranges of several lines that have the span `old` on an axis.
+    pub(crate) fn replace_span(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        axis: Axis,
+        old: Span,
+        new: Span,
+    ) -> Result<(), EditError> {
+        let span = |span: Span| if span == old && span.0 < span.1 { new } else { span };
+        let ranges =
+            self.plan_ranges(self.sheet(sheet)?, axis, &span, |_, it| Some(with_span(axis, it, &span)));
+        self.put_ranges(edit, sheet, ranges, &BTreeSet::new())
+    }
+
+    /// Returns the columns in which these rows have copies of one formula that reads its neighbours.
+    fn running_columns(&self, here: &Sheet, rows: Range<usize>) -> BTreeSet<usize> {
+        let is_filled =
+            |col| rows.clone().skip(1).all(|row| self.workbook.is_filled_down(here, Position { row, col }));
+        let anchored = |key| here.with_relative_anchors(here.cell(key)?, key);
+        (0..here.used().1)
+            .filter(|col| here.key_at(rows.start, *col).and_then(anchored).is_some() && is_filled(*col))
+            .collect()
+    }
+
+    /// Works out how everything that refers to a sheet must read once `span` is applied. For `reference`,
+    /// see [`Self::wanted`].
+    fn plan_ranges<'a>(
+        &self,
+        here: &Sheet,
+        axis: Axis,
+        span: &'a dyn Fn(Span) -> Span,
+        reference: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
+    ) -> PlannedRanges<'a> {
+        let formulas = self.workbook.sheets().iter().flat_map(|home| {
+            home.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_))).map(move |(key, _)| (home, key))
+        });
+        let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
+        let names = names.filter_map(|(name, shown)| {
+            Some((name.to_owned(), mapped(&shown, here, false, |it| reference(None, it))?))
+        });
+        PlannedRanges {
+            axis,
+            span,
+            wanted: self.wanted(here, formulas, &reference),
+            names: names.collect(),
+            tables: here.tables.clone(),
+            attached: self.attached(here),
+        }
+    }
+
+    /// Writes the ranges that do not read as planned. The `running` totals get relative anchors.
+    fn put_ranges(
+        &mut self,
+        edit: &mut Edit,
+        sheet: &str,
+        PlannedRanges { axis, span, wanted, names, tables, attached }: PlannedRanges<'_>,
+        running: &BTreeSet<CellKey>,
+    ) -> Result<(), EditError> {
+        let map = |range: CellRange| range.with_span(axis, span(range.span(axis)));
         // Tables come first, because the ranges that cover their columns get their tags.
-        for table in tables {
+        for table in tables.into_iter().map(|table| Table { range: map(table.range), ..table }) {
             if self.workbook.table(&table.name).is_none_or(|(_, now)| now.range != table.range) {
                 let here = self.sheet(sheet)?;
                 let is_outside = |slot: &_| {
@@ -105,16 +229,16 @@ impl SheetDocument {
                         .is_none_or(|row| !table.range.contains((row, table.range.first_col)))
                 };
                 let marks = here.rows.marks(&here.table_tag(&table)).map(|(slot, _)| slot);
-                self.remove_marks(&mut edit, sheet, &Vec::from_iter(marks.filter(is_outside)))?;
-                self.put_table(&mut edit, sheet, &table)?;
+                self.remove_marks(edit, sheet, &Vec::from_iter(marks.filter(is_outside)))?;
+                self.put_table(edit, sheet, &table)?;
             }
         }
-        self.put_wanted(&mut edit, wanted)?;
-        self.put_wanted_names(&mut edit, names)?;
-        self.put_attached(&mut edit, sheet, &attached, |range| Some(moving.range(axis, range)))?;
-        self.keep_frozen(&mut edit, sheet, axis, frozen)?;
-        self.mark_moving(&mut edit, sheet, false)?;
-        Ok(edit)
+        self.put_wanted(edit, wanted, |home, key| {
+            home.cell(key).is_some_and(has_relative_anchors)
+                || **home.id() == *sheet && running.contains(&key)
+        })?;
+        self.put_wanted_names(edit, names)?;
+        self.put_attached(edit, sheet, &attached, |range| Some(map(range)))
     }
 
     /// Returns those of `formulas` that refer to a sheet, with new references. `map` gets the position of a
@@ -136,15 +260,26 @@ impl SheetDocument {
         wanted
     }
 
-    /// Writes those formulas that read differently now.
-    pub(super) fn put_wanted(&mut self, edit: &mut Edit, wanted: Wanted) -> Result<(), EditError> {
+    /// Writes those formulas that read differently now, and renews the anchors of those that are relative.
+    pub(super) fn put_wanted(
+        &mut self,
+        edit: &mut Edit,
+        wanted: Wanted,
+        is_relative: impl Fn(&Sheet, CellKey) -> bool,
+    ) -> Result<(), EditError> {
         for formulas in wanted.chunk_by(|one, other| one.0 == other.0) {
             let id = formulas[0].0.clone();
             let home = self.sheet(&id)?;
-            let put = formulas.iter().filter(|(_, key, text)| self.workbook.typed(home, *key) != *text);
-            let put = put.filter_map(|(_, key, text)| {
+            let put = formulas.iter().filter_map(|(_, key, text)| {
+                let is_relative = is_relative(home, *key)
+                    && home.position(*key).is_some()
+                    && !text.contains(formula::REF_ERROR);
+                (is_relative || self.workbook.typed(home, *key) != *text).then_some(())?;
                 // A formula that another program wrote may be no formula here. It stays as it is.
-                Some((shared_key(home, *key), self.cell_of(home, *key, Typed::Formula(text.clone())).ok()?))
+                let cell = self.cell_of(home, *key, Typed::Formula(text.clone())).ok()??;
+                let cell =
+                    is_relative.then(|| home.with_relative_anchors(&cell, *key)).flatten().unwrap_or(cell);
+                (home.cell(*key) != Some(&cell)).then(|| (shared_key(home, *key), Some(cell)))
             });
             let put = put.collect();
             self.rewrite_formulas(edit, &id, put)?;
@@ -193,6 +328,8 @@ struct Moving {
     reaches_edge: std::cell::Cell<bool>,
     /// True if an observed range of several rows gets another address.
     shifts_range: std::cell::Cell<bool>,
+    /// True if such a range ends at one of the moved lines.
+    has_range_end: std::cell::Cell<bool>,
 }
 
 impl Moving {
@@ -201,14 +338,15 @@ impl Moving {
         self.from.start.min(self.to)..self.from.end.max(self.to)
     }
 
-    fn observe(&self, range: CellRange) {
-        let (rows, affected) = ((range.first_row, range.last_row), self.affected());
-        if (2..SHEET_ROWS_MAX).contains(&range.rows()) {
+    fn observe(&self, rows: Span) {
+        let affected = self.affected();
+        if (1..SHEET_ROWS_MAX - 1).contains(&(rows.1 - rows.0)) {
+            self.has_range_end.update(|it| it || self.from.contains(&rows.0) || self.from.contains(&rows.1));
             if rows.0 <= affected.start && affected.end <= rows.1 + 1 {
                 self.is_enclosed.set(true);
                 self.reaches_edge.update(|it| it || rows.0 == affected.start || affected.end == rows.1 + 1);
             }
-            self.shifts_range.update(|it| it || self.span(rows.0, rows.1) != rows);
+            self.shifts_range.update(|it| it || self.span(rows) != rows);
         }
     }
 
@@ -250,7 +388,7 @@ impl Moving {
 
     /// Returns the first and last position of a range afterwards. A line that leaves the range does not take
     /// the end of the range with it.
-    fn span(&self, first: usize, last: usize) -> (usize, usize) {
+    fn span(&self, (first, last): Span) -> Span {
         let from = &self.from;
         let is_inside = first <= from.start && from.end <= last + 1;
         if is_inside && (first..=last + 1).contains(&self.to) {
@@ -264,26 +402,9 @@ impl Moving {
         (self.place(first), self.place(last))
     }
 
-    /// Returns a range afterwards.
-    fn range(&self, axis: Axis, range: CellRange) -> CellRange {
-        match axis {
-            Axis::Row => {
-                let (first_row, last_row) = self.span(range.first_row, range.last_row);
-                CellRange { first_row, last_row, ..range }
-            }
-            Axis::Col => {
-                let (first_col, last_col) = self.span(range.first_col, range.last_col);
-                CellRange { first_col, last_col, ..range }
-            }
-        }
-    }
-
     /// Returns true if merged cells would lose a part, or get other cells. Lines may move inside them.
     fn tears(&self, axis: Axis, merged: CellRange) -> bool {
-        let (first, last) = match axis {
-            Axis::Row => (merged.first_row, merged.last_row),
-            Axis::Col => (merged.first_col, merged.last_col),
-        };
+        let (first, last) = merged.span(axis);
         let from = &self.from;
         let goes_inside = first < self.to && self.to <= last;
         let stays_inside = first < from.start && from.end <= last && goes_inside;
@@ -291,22 +412,22 @@ impl Moving {
         let touches = first < from.end && from.start <= last;
         !stays_inside && !moves_along && (touches || goes_inside)
     }
+}
 
-    fn reference(&self, axis: Axis, target: &Reference) -> Reference {
-        let part = |corner: Corner| if axis == Axis::Row { corner.row } else { corner.col };
-        let with = |corner: Corner, position: usize| {
-            let moved = part(corner).map(|part| Part { position, ..part });
-            if axis == Axis::Row { Corner { row: moved, ..corner } } else { Corner { col: moved, ..corner } }
-        };
-        match (part(target.first), target.last, target.last.and_then(part)) {
-            (Some(first), Some(corner), Some(last)) => {
-                let (start, end) = self.span(first.position, last.position);
-                Reference { first: with(target.first, start), last: Some(with(corner, end)) }
-            }
-            (Some(one), None, _) => {
-                Reference { first: with(target.first, self.place(one.position)), last: None }
-            }
-            _ => *target,
+fn with_span(axis: Axis, target: &Reference, span: &dyn Fn(Span) -> Span) -> Reference {
+    let part = |corner: Corner| if axis == Axis::Row { corner.row } else { corner.col };
+    let with = |corner: Corner, position: usize| {
+        let moved = part(corner).map(|part| Part { position, ..part });
+        if axis == Axis::Row { Corner { row: moved, ..corner } } else { Corner { col: moved, ..corner } }
+    };
+    match (part(target.first), target.last, target.last.and_then(part)) {
+        (Some(first), Some(corner), Some(last)) => {
+            let (start, end) = span((first.position, last.position));
+            Reference { first: with(target.first, start), last: Some(with(corner, end)) }
         }
+        (Some(one), None, _) => {
+            Reference { first: with(target.first, span((one.position, one.position)).0), last: None }
+        }
+        _ => *target,
     }
 }

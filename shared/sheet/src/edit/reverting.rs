@@ -4,9 +4,8 @@
 //! somebody has written there. Their sorts and moves go too, but only where that cannot put a cell into a
 //! wrong row.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
-use rustidocs_document::READ_ONLY_CLIENT;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::history::{Origin, Piece, Trace};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
@@ -19,7 +18,7 @@ use super::{Axis, EditError};
 use crate::document::read;
 use crate::grid::anchor;
 use crate::grid::sort_log::SORT;
-use crate::{Change, Edit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key};
+use crate::{Edit, NAMES, NOTES, SHEETS, SheetDocument, VALIDATIONS, key};
 
 /// What they have done to the rows or the columns of a sheet.
 struct Lines<'a> {
@@ -27,6 +26,8 @@ struct Lines<'a> {
     axis: Axis,
     /// The ids of their new lines.
     added: Vec<String>,
+    /// The ids of the lines that they moved.
+    moved: BTreeSet<String>,
     /// The order without their sorts and moves, if they have made any.
     order: Option<Vec<String>>,
 }
@@ -62,8 +63,11 @@ impl SheetDocument {
             .iter()
             .flat_map(|sheet| [Axis::Row, Axis::Col].map(|axis| lines(trace, *sheet, axis, them)));
         let axes = axes.collect::<Result<Vec<_>, _>>()?;
-        let witness =
-            axes.iter().any(|lines| lines.order.is_some()).then(|| self.document.snapshot()).transpose()?;
+        let ranges = |document: &SheetDocument| {
+            let axes = axes.iter().filter(|it| it.order.is_some());
+            Vec::from_iter(axes.map(|it| document.workbook.ranges_ending_in(it.sheet, it.axis, &it.moved)))
+        };
+        let before = ranges(self);
         let is_theirs =
             |id: &str| trace.pieces(root, Some(id)).last().is_some_and(|piece| piece.added == them);
         let others = [
@@ -116,11 +120,9 @@ impl SheetDocument {
             }
             Ok::<_, EditError>(edit)
         })?;
-        // Only a replica that receives a new order can tell whether it tears a range.
-        if let Some(state) = witness {
-            let mut witness = SheetDocument::load(READ_ONLY_CLIENT, &state).map_err(|_| Broken)?;
-            let (changes, _) = witness.apply(&edit.updates.iter().map(Vec::as_slice).collect::<Vec<_>>());
-            if changes.iter().any(|change| matches!(change, Change::Torn(_))) {
+        // Another user's range that ends at a moved line would get other lines.
+        for (before, now) in before.iter().zip(ranges(self)) {
+            if now.iter().any(|(ends, length)| before.get(ends).is_some_and(|old| old != length)) {
                 return Err(EditError::Moved);
             }
         }
@@ -165,7 +167,7 @@ fn lines<'a>(
     let known: HashSet<String> = ids(&|piece| piece.added != them).into_iter().collect();
     let mut added = ids(&|piece| piece.added == them && piece.removed.is_none());
     added.retain(|id| !known.contains(id));
-    let moved: HashSet<String> = ids(&|piece| piece.removed == Some(them)).into_iter().collect();
+    let moved: BTreeSet<String> = ids(&|piece| piece.removed == Some(them)).into_iter().collect();
     let is_by_others = |origin: Origin| origin != them && origin != Origin::Earlier;
     let log = trace.child(parent, attributes(axis));
     let sorts = log.into_iter().flat_map(|log| {
@@ -177,7 +179,7 @@ fn lines<'a>(
         return Err(EditError::Moved);
     }
     if moved.is_empty() {
-        return Ok(Lines { sheet, axis, added, order: None });
+        return Ok(Lines { sheet, axis, added, moved, order: None });
     }
     let mut order = Vec::new();
     for piece in
@@ -186,7 +188,7 @@ fn lines<'a>(
         let ids = piece.values().into_iter().map(|id| id.to_string());
         order.extend(ids.filter(|id| piece.added != them || !known.contains(id)));
     }
-    Ok(Lines { sheet, axis, added, order: Some(order) })
+    Ok(Lines { sheet, axis, added, moved, order: Some(order) })
 }
 
 /// Returns true if a value differs from an earlier one only by growth tags. Rows that other users have added

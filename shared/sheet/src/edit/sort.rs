@@ -21,7 +21,7 @@ use super::dimensions::base36;
 use super::{Axis, CellRange, EditError, Position};
 use crate::formula::convert::{replace_references, shown};
 use crate::grid::address::{Corner, Part, Reference};
-use crate::grid::anchor::SLOT;
+use crate::grid::anchor::{SLOT, has_distance};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument};
 
@@ -54,8 +54,7 @@ impl SheetDocument {
         let wanted = self.wanted(here, relative.iter().map(|key| (here, *key)), |at, target| {
             at.and_then(|at| self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows))
         });
-        let sort =
-            LogEntry { rewrites: !relative.is_empty(), ..here.rows.sorts.sort(&slots, &sources, &pinned) };
+        let sort = here.rows.sorts.sort(&slots, &sources, &pinned);
         let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached(here));
 
         let mut edit = self.begin();
@@ -63,7 +62,7 @@ impl SheetDocument {
         self.put_attributes(&mut edit, sheet, Axis::Row, entries)?;
         self.undo_stacks.lock().sorted(sheet, if pinned.is_empty() { Vec::new() } else { slots });
         self.put_reanchored(&mut edit, reanchored)?;
-        self.put_wanted(&mut edit, wanted)?;
+        self.put_wanted(&mut edit, wanted, |_, _| true)?;
         // A rule or an image within a single sorted row moves with it.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
         self.put_attached(&mut edit, sheet, &attached, |at| {
@@ -108,7 +107,7 @@ impl SheetDocument {
     }
 
     /// Returns a unique key for the `index`th entry of the next transaction.
-    fn log_key(&self, index: u64, suffix: &str) -> String {
+    pub(super) fn log_key(&self, index: u64, suffix: &str) -> String {
         let client = self.document.client();
         format!("{}-{}{suffix}", base36(client), base36(u64::from(self.document.clock(client)) + index))
     }
@@ -149,6 +148,12 @@ impl SheetDocument {
                 own.and_then(|key| Some((key, here.position(key).filter(|at| range.contains(*at))?)));
             replace_references(stored, |reference| {
                 reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
+                if reference.is_relative() {
+                    // An end in the formula's own row is right in any order.
+                    let has_distance = reference.rows()?.into_iter().any(has_distance);
+                    relative.extend(sorted.map(|(key, _)| key).filter(|_| has_distance));
+                    return None;
+                }
                 let (target, [one, other]) = (shown(here, reference)?, reference.rows()?);
                 let row = target.first.row?.position;
                 let follows_row =

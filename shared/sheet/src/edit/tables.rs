@@ -193,6 +193,7 @@ impl SheetDocument {
         at: usize,
         count: usize,
     ) -> Result<(), EditError> {
+        self.renew_relative_anchors(edit, sheet, at)?;
         let here = self.sheet(sheet)?;
         let before = here.rows.at(at).ok_or(EditError::Beyond)?;
         let at_edge = here.tables.iter().filter_map(|table| {

@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rustidocs_document::guard::Broken;
-use rustidocs_document::undo::{Direction, Undo};
+use rustidocs_document::roots::RESOLVED_CONFLICTS;
+use rustidocs_document::undo::{Direction, ListUndoEntry, Undo};
 use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
 
 use super::cells::shared_key;
@@ -21,6 +22,7 @@ use crate::conflict::WriteKind;
 use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
+use crate::grid::move_log::Move;
 use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, key};
 
 impl SheetDocument {
@@ -42,35 +44,24 @@ impl SheetDocument {
         self.go(Direction::Redo)
     }
 
-    /// Changes the order in the shared array of lines, so that it can be undone. `rows` are the moved slots,
-    /// if they are rows. The caller ends the edit with [`Self::mark_moving`].
+    /// Changes the order in the shared array of lines, and returns the step that undoes it.
     pub(super) fn reorder(
         &mut self,
         edit: &mut Edit,
         sheet: &str,
         axis: Axis,
-        rows: &[DimensionKey],
         change: impl FnOnce(&mut TransactionMut<'_>, &ArrayRef),
-    ) -> Result<(), EditError> {
+    ) -> Result<Option<ListUndoEntry>, EditError> {
         let Some(array) = self.document.read(|txn| order(txn, &self.sheets, sheet, axis))? else {
-            return Ok(());
+            return Ok(None);
         };
-        self.mark_moving(edit, sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, None);
         self.change(edit, |txn, _| change(txn, &array)).inspect_err(|_| undo.abandon())?;
-        if let Some(step) = undo.next(Direction::Undo) {
-            self.undo_stacks.lock().reordered(Reordering {
-                sheet: sheet.into(),
-                axis,
-                rows: rows.to_vec(),
-                step,
-            });
-        }
-        Ok(())
+        Ok(undo.next(Direction::Undo))
     }
 
-    /// Marks the beginning or the end of a new order. Between them, ranges have wrong ends and lines may have
-    /// two entries. Others must not take that for a conflict.
+    /// Marks the beginning or the end of a sort or a move. A large one takes several updates, and the history
+    /// must not offer a version in between.
     pub(super) fn mark_moving(
         &mut self,
         edit: &mut Edit,
@@ -104,6 +95,9 @@ impl SheetDocument {
             Some(reordering) => document.restore_order(&mut edit, &mut step, reordering),
             None => document.swap_entries(&mut edit, &mut step),
         })?;
+        if !step.writes.keys().any(|path| *path[0] == *RESOLVED_CONFLICTS) {
+            self.confirm_restored(&mut edit)?;
+        }
         self.undo_stacks.lock().went(direction, step);
         for (sheet, slots) in held {
             if let Err(EditError::Broken(broken)) = self.hold(&mut edit, &sheet, slots) {
@@ -131,7 +125,8 @@ impl SheetDocument {
             let lines = keys.filter(|(_, name)| *name == DELETED).filter_map(|(id, _)| rows.line(id));
             Some((sheet.clone(), lines.map(|line| rows.arrangement().rows.slot(line)).collect()))
         });
-        deleted.chain(step.reordering.as_ref().map(|it| (it.sheet.clone(), it.rows.clone()))).collect()
+        let moved = step.reordering.as_ref().filter(|it| it.axis == Axis::Row);
+        deleted.chain(moved.map(|it| (it.sheet.clone(), it.moved.slots.iter().copied().collect()))).collect()
     }
 
     /// Keeps a step from deleting the last sheet, and new sheets and lines with content. The author's own
@@ -176,7 +171,7 @@ impl SheetDocument {
         step: &mut UndoEntry,
         left: Reordering,
     ) -> Result<(), Broken> {
-        let Reordering { sheet, axis, rows, step: back } = left;
+        let Reordering { sheet, axis, moved, key, step: back } = left;
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
         let Some(array) = array else { return Ok(()) };
         self.mark_moving(edit, &sheet, true)?;
@@ -186,8 +181,13 @@ impl SheetDocument {
         drop(undo);
         edit.updates.extend(update);
         self.swap_entries(edit, step)?;
+        let moved = Move { from: moved.to, to: moved.from, is_undone: !moved.is_undone, ..moved };
+        let log = |document: &mut Self| document.log_move(edit, (&sheet, axis), &key, moved.clone());
+        // Neither undo nor redo re-anchors the ranges that others have written since, so neither confirms
+        // them.
+        self.write_as(WriteKind::Undo, log).map_err(|_| Broken)?;
         self.mark_moving(edit, &sheet, false)?;
-        step.reordering = back.map(|step| Reordering { sheet, axis, rows, step });
+        step.reordering = back.map(|step| Reordering { sheet, axis, moved, key, step });
         Ok(())
     }
 

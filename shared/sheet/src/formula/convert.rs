@@ -262,7 +262,7 @@ fn span(
     Some((part(first, one.absolute), part(last, other.absolute)))
 }
 
-fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
+pub(crate) fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
     let part = |part: Option<Part>, by: isize, max: usize| match part {
         Some(part) if !part.absolute => {
             let position = part.position.checked_add_signed(by).filter(|position| *position < max)?;

@@ -11,12 +11,14 @@
 //! - [`stored`]: reads and writes the stored form.
 //! - [`convert`]: converts between both forms: [`store`], [`show`], [`shift`].
 //! - [`references`]: references in a formula that is being typed. [`structured`]: references to tables.
+//! - `known_moves`: follows moves of rows and columns while a formula is being typed.
 //! - [`functions`]: the table of all functions, with help and facts.
 //! - [`check`]: limits on length and nesting, checked before any engine parses a formula.
 
 pub mod check;
 pub mod convert;
 pub mod functions;
+pub(crate) mod known_moves;
 pub mod references;
 pub mod scan;
 pub mod stored;

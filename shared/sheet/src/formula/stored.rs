@@ -122,6 +122,11 @@ impl<'a> StoredReference<'a> {
         self.rows().is_some_and(|[_, last]| crate::grid::anchor::tags(last).next().is_some())
     }
 
+    /// Returns true if it has a relative anchor.
+    pub(crate) fn is_relative(&self) -> bool {
+        self.rows().into_iter().flatten().any(|id| id.contains(crate::grid::anchor::RELATIVE))
+    }
+
     /// Returns the id of its first column, which is empty for whole rows.
     pub(crate) fn column(&self) -> &'a str {
         self.first.col.map_or("", |col| col.id)

@@ -6,6 +6,7 @@
 //! | `r1`, `r5⟨tag⟩` | the same, extended to every slot that has a growth mark with this tag |
 //! | `r3`, `r3` | the cell that is stored under row `r3`, wherever a sort puts it |
 //! | `@r3`, `@r3` | the single slot `r3` |
+//! | `r3^-1^r4^r7^c2` | *relative*: slot `r3` while cell `r7:c2` is in slot `r4`, else the row above it |
 //!
 //! A growth mark is the row attribute `<slot>⟨tag⟩/e`: true at the bottom of a range, false at its top. A
 //! range grows by a new mark instead of a new end, so concurrent additions are all included.
@@ -20,6 +21,9 @@ use super::dimension::{Dimension, DimensionKey};
 pub(crate) const SLOT: char = '@';
 /// Suffix of the key of a growth mark.
 pub(crate) const MARK: &str = "/e";
+
+/// Separates the parts of a relative anchor.
+pub(crate) const RELATIVE: char = '^';
 
 const TAG_OPEN: char = '⟨';
 const TAG_CLOSE: char = '⟩';
@@ -39,7 +43,43 @@ pub(crate) fn without_tags(text: &str) -> Cow<'_, str> {
     if text.is_ascii() { text.into() } else { text.split([TAG_OPEN, TAG_CLOSE]).step_by(2).collect() }
 }
 
+/// Returns an anchor without its tags and its relative part.
+pub(crate) fn bare(anchor: &str) -> &str {
+    anchor.split([TAG_OPEN, RELATIVE]).next().unwrap_or(anchor)
+}
+
+/// Returns true for a relative anchor to another row than that of its formula.
+pub(crate) fn has_distance(anchor: &str) -> bool {
+    anchor.split(RELATIVE).nth(1).is_some_and(|distance| distance != "0")
+}
+
 impl Dimension {
+    /// Returns the relative anchor for the position `target`, in a formula at the position `row`.
+    pub(crate) fn relative_anchor(&self, target: usize, row: usize, column: &str) -> Option<String> {
+        let (slot, home) = (self.id(self.slot_at(target)?), self.relative_home(row, column)?);
+        Some(format!("{slot}^{}{home}", target as isize - row as isize))
+    }
+
+    /// Returns the end of a relative anchor, which names the slot and the cell of its formula.
+    pub(crate) fn relative_home(&self, row: usize, column: &str) -> Option<String> {
+        let stored = self.arrangement().stored_row(self.at(row)?, column);
+        Some(format!("^{}^{}^{column}", self.id(self.slot_at(row)?), self.id(stored)))
+    }
+
+    /// Returns the line in the slot that an anchor without tags points to.
+    fn in_slot(&self, anchor: &str) -> Option<DimensionKey> {
+        let (arrangement, mut parts) = (self.arrangement(), anchor.split(RELATIVE));
+        let slot = self.line(parts.next()?)?;
+        if let Some(distance) = parts.next() {
+            let (home, stored) = (self.line(parts.next()?)?, self.line(parts.next()?)?);
+            let current = arrangement.column(parts.next()?).slot(stored);
+            if let Some(row) = self.position(arrangement.rows.row(current)).filter(|_| current != home) {
+                return self.at(row.checked_add_signed(distance.parse().ok()?)?);
+            }
+        }
+        Some(arrangement.rows.row(slot))
+    }
+
     /// Returns the anchors for two positions. For rows, `column` is the id of the range's first column; it is
     /// empty for whole rows and for columns.
     pub(crate) fn anchors(&self, one: usize, other: usize, column: &str) -> Option<[Cow<'_, str>; 2]> {
@@ -57,14 +97,18 @@ impl Dimension {
     /// Returns the lines that two anchors point to now. They may be deleted. `None` if an id is unknown,
     /// or if there are more than [`RANGE_MARKS_MAX`] marks.
     pub(crate) fn resolve(&self, one: &str, other: &str, column: &str) -> Option<[DimensionKey; 2]> {
-        let arrangement = self.arrangement();
-        let in_slot = |id: &str| Some(arrangement.rows.row(self.line(id)?));
-        if one == other {
-            let cell = || Some(arrangement.shown_row(self.line(one)?, column));
-            return Some([one.strip_prefix(SLOT).map_or_else(cell, in_slot)?; 2]);
+        if one != other {
+            return self.grown([self.in_slot(one)?, self.in_slot(&without_tags(other))?], other);
         }
-        let mut ends = [in_slot(one)?, in_slot(&without_tags(other))?];
-        let marks = || tags(other).flat_map(|tag| self.marks(tag));
+        let cell = self.line(one).filter(|_| !one.starts_with(SLOT));
+        let cell = cell.map(|stored| self.arrangement().shown_row(stored, column));
+        Some([cell.or_else(|| self.in_slot(one.trim_start_matches(SLOT)))?; 2])
+    }
+
+    /// Extends the range between two lines to the growth marks for the tags in `anchor`.
+    pub(crate) fn grown(&self, mut ends: [DimensionKey; 2], anchor: &str) -> Option<[DimensionKey; 2]> {
+        let arrangement = self.arrangement();
+        let marks = || tags(anchor).flat_map(|tag| self.marks(tag));
         if marks().nth(RANGE_MARKS_MAX).is_some() {
             return None;
         }

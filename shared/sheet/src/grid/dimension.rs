@@ -22,6 +22,7 @@ use shared::limits::{FROZEN_LINES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
+use super::move_log::MoveLog;
 use super::order::Order;
 use super::outline::Outline;
 use super::permutation::Arrangement;
@@ -77,6 +78,7 @@ pub struct Dimension {
     filters: BTreeMap<DimensionKey, String>,
     pub(crate) outline: Outline,
     pub(crate) sorts: Arc<SortLog>,
+    pub(crate) moves: Arc<MoveLog>,
     /// Marked slots by tag, see [`super::anchor`].
     pub(crate) growth_marks: BTreeMap<String, BTreeMap<DimensionKey, bool>>,
     /// The rows that the person's own filter leaves out, sorted. With it, the filter for everybody does not
@@ -88,8 +90,6 @@ pub struct Dimension {
     tail: Range<usize>,
     /// Number of entries before them that do not count.
     skipped: usize,
-    /// True if the shared array has a line twice, because two people moved it at the same time.
-    has_repeated: bool,
     order: Arc<Order>,
 }
 
@@ -131,12 +131,13 @@ impl Dimension {
             filters: BTreeMap::new(),
             outline: Outline::default(),
             sorts: Arc::default(),
+            moves: Arc::default(),
             growth_marks: BTreeMap::new(),
             own: None,
             placed: Vec::new(),
             tail: 0..0,
             skipped: 0,
-            has_repeated: false,
+
             order: Arc::default(),
         };
         lines.set_order(std::iter::empty());
@@ -184,9 +185,12 @@ impl Dimension {
         self.order.comes_before(one, other)
     }
 
-    /// Returns true if two people moved the same line at the same time, and nobody has moved it since.
-    pub fn has_repeated(&self) -> bool {
-        self.has_repeated
+    /// Returns the inserted slots that directly precede a slot, nearest first.
+    pub(crate) fn inserted_before(&self, slot: DimensionKey) -> impl Iterator<Item = DimensionKey> {
+        let runs = self.placed.iter().rev().skip_while(move |run| !run.contains(&slot));
+        let slots =
+            runs.flat_map(move |run| (run.start..if run.contains(&slot) { slot } else { run.end }).rev());
+        slots.take_while(|slot| *slot >= NUMBERS_END)
     }
 
     /// Returns the order of the lines.
@@ -329,6 +333,7 @@ impl Dimension {
         self.filters.clear();
         self.outline = Outline::default();
         self.sorts = Arc::default();
+        self.moves = Arc::default();
         self.growth_marks.clear();
     }
 
@@ -371,10 +376,6 @@ impl Dimension {
     pub(crate) fn set_order<'a>(&mut self, ids: impl Iterator<Item = Option<&'a str>>) {
         let mut seen: HashSet<DimensionKey, FixedState> = HashSet::default();
         let mut placed: Vec<Range<DimensionKey>> = Vec::new();
-        // Implied lines that were added to the array may be there for a second time, in the order of their
-        // numbers. Other repeated lines come from two people who moved them.
-        let mut repeated = 0;
-        self.has_repeated = false;
         (self.tail, self.skipped) = (0..0, 0);
         for id in ids {
             let line = id.map(|id| self.intern(id)).filter(|_| seen.len() < self.axis.count());
@@ -385,15 +386,9 @@ impl Dimension {
                         Some(last) if last.end == line && line != NUMBERS_END => last.end += 1,
                         _ => placed.push(line..line + 1),
                     }
-                    continue;
                 }
-                Some(line) => {
-                    self.has_repeated |= line < repeated || line >= NUMBERS_END;
-                    repeated = line;
-                }
-                None => {}
+                _ => (self.tail.start, self.skipped) = (self.tail.end, self.skipped + 1),
             }
-            (self.tail.start, self.skipped) = (self.tail.end, self.skipped + 1);
         }
         let mut numbered: Vec<Range<DimensionKey>> =
             placed.iter().filter(|lines| lines.start < NUMBERS_END).cloned().collect();

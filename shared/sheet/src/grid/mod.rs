@@ -5,6 +5,7 @@
 //! - [`cell`]: cell content. [`cell_map`]: per-cell storage. [`merged`]: merged cells.
 //! - [`dimension`]: the rows or columns of a sheet. `order`: their order. [`outline`]: collapsible groups.
 //! - [`sort_log`]: the stored sorts. `permutation`: their result. `anchor`: the ends of stored ranges.
+//! - `move_log`: the recent moves of rows and columns.
 
 pub mod address;
 pub(crate) mod anchor;
@@ -13,6 +14,7 @@ pub mod cell_map;
 pub(crate) mod cursor;
 pub mod dimension;
 pub mod merged;
+pub(crate) mod move_log;
 pub(crate) mod order;
 pub mod outline;
 pub(crate) mod permutation;

@@ -79,6 +79,19 @@ impl CellRange {
         }
     }
 
+    /// Returns its first and last position on an axis.
+    pub(crate) fn span(self, axis: Axis) -> (usize, usize) {
+        if axis == Axis::Row { (self.first_row, self.last_row) } else { (self.first_col, self.last_col) }
+    }
+
+    /// Replaces its first and last position on an axis.
+    pub(crate) fn with_span(self, axis: Axis, (first, last): (usize, usize)) -> CellRange {
+        match axis {
+            Axis::Row => CellRange { first_row: first, last_row: last, ..self },
+            Axis::Col => CellRange { first_col: first, last_col: last, ..self },
+        }
+    }
+
     /// Returns the number of rows.
     pub fn rows(&self) -> usize {
         self.last_row - self.first_row + 1

@@ -36,8 +36,6 @@ pub(crate) struct LogEntry<Row = DimensionKey> {
     pub(crate) after: BTreeSet<String>,
     /// True if this sort replaces the entries in `after`. It is replayed first.
     pub(crate) checkpoint: bool,
-    /// True if the author rewrote formulas that are only correct in exactly this order.
-    pub(crate) rewrites: bool,
     /// The affected slots, from top to bottom.
     pub(crate) slots: Vec<Row>,
     /// The rows for these slots.
@@ -49,11 +47,11 @@ pub(crate) struct LogEntry<Row = DimensionKey> {
 impl<Row> LogEntry<Row> {
     /// Converts between ids and keys.
     pub(crate) fn map<To>(self, mut convert: impl FnMut(Row) -> To) -> LogEntry<To> {
-        let LogEntry { time, after, checkpoint, rewrites, slots, rows, columns } = self;
+        let LogEntry { time, after, checkpoint, slots, rows, columns } = self;
         let mut list = |rows: Vec<Row>| rows.into_iter().map(&mut convert).collect();
         let (slots, rows) = (list(slots), list(rows));
         let columns = columns.into_iter().map(|(ids, rows)| (ids, list(rows))).collect();
-        LogEntry { time, after, checkpoint, rewrites, slots, rows, columns }
+        LogEntry { time, after, checkpoint, slots, rows, columns }
     }
 }
 
@@ -69,8 +67,6 @@ pub(crate) struct SortLog {
     work: usize,
     pub(crate) is_stale: bool,
     pub(crate) arrangement: Arrangement,
-    /// Number of sorts whose rewritten formulas may not fit the order, because of a concurrent entry.
-    pub(crate) conflicts: usize,
 }
 
 impl SortLog {
@@ -85,7 +81,7 @@ impl SortLog {
 
     /// Updates the arrangement. If sorts were only appended, the earlier ones are not replayed again.
     pub(crate) fn replay(&mut self) {
-        let (sorts, mut plan, mut conflicts) = (self.sorts(), Vec::new(), 0);
+        let (sorts, mut plan) = (self.sorts(), Vec::new());
         for &(key, sort) in &sorts {
             let is_rival = |other: &Keyed<'_>| !sort.checkpoint && is_concurrent((key, sort), *other);
             let holds = self.entries.iter().filter(|(key, _)| key.ends_with(HOLD)).filter(is_rival);
@@ -94,11 +90,6 @@ impl SortLog {
             let slots_max = SORT_LOG_WORK_MAX / sorts.len();
             let held = holds.flat_map(|(_, hold)| &hold.slots).take(slots_max);
             let held: BTreeSet<_> = held.filter(|slot| own.contains(slot)).copied().collect();
-            if sort.rewrites {
-                let rivals = sorts.iter().copied().filter(|it| !it.1.checkpoint).filter(is_rival);
-                let mut theirs = rivals.flat_map(|(_, other)| &other.slots).take(slots_max).chain(&held);
-                conflicts += usize::from(theirs.any(|slot| own.contains(slot)));
-            }
             plan.push((sort.clone(), held));
         }
         if !plan.starts_with(&self.replayed) {
@@ -112,7 +103,7 @@ impl SortLog {
                 self.apply(sort, held);
             }
         }
-        (self.replayed, self.conflicts, self.is_stale) = (plan, conflicts, false);
+        (self.replayed, self.is_stale) = (plan, false);
     }
 
     /// Hashes the keys of the sorts.

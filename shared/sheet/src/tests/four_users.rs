@@ -13,7 +13,7 @@ use proptest::test_runner::RngSeed;
 use rustidocs_runtime::testing::cases;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
-use super::{at, range, seen, seen_in, warnings};
+use super::{at, deliver, range, seen, seen_in};
 use crate::action::{DimensionRange, FontStyle};
 use crate::data::search::{Query, Replacement};
 use crate::document::genesis;
@@ -500,11 +500,11 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig { cases: cases(20, 1_000), ..config(4) })]
     #[test]
-    fn who_only_watches_gets_no_warning(acts in prop::collection::vec((any::<Index>(), act()), 30)) {
+    fn a_single_editor_causes_no_conflicts(acts in prop::collection::vec((any::<Index>(), act()), 30)) {
         let [mut ana, mut ben] = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         for (sheet, act) in &acts {
             if let Ok(edit) = perform(&mut ana, *sheet, act) {
-                assert_eq!(warnings(&edit, &mut ben), [], "{act:?}");
+                assert_eq!(deliver(&edit, &mut ben), [], "{act:?}");
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Tests sheets that several people edit.
 
 mod four_users;
+mod moves;
 mod sorts;
 mod undo;
 
@@ -28,11 +29,11 @@ pub(super) fn range(first_row: usize, first_col: usize, last_row: usize, last_co
     CellRange { first_row, first_col, last_row, last_col }
 }
 
-/// Passes an edit on in many short pieces, as a long one travels. Returns the warnings that the person gets.
-pub(super) fn warnings(edit: &Edit, to: &mut SheetDocument) -> Vec<Change> {
+/// Passes an edit on in many short pieces, as a long one travels. Returns the conflicts afterwards.
+pub(super) fn deliver(edit: &Edit, to: &mut SheetDocument) -> Vec<conflict::Conflict> {
     let cut = |update: &Vec<u8>| Pieces::of(update.clone().into(), Bounds::DOCUMENT, 300).unwrap();
-    let changes = edit.updates.iter().flat_map(cut).flat_map(|piece| to.apply(&[&piece]).0);
-    changes.filter(|change| matches!(change, Change::Reordered(_) | Change::Torn(_))).collect()
+    edit.updates.iter().flat_map(cut).for_each(|piece| _ = to.apply(&[&piece]));
+    to.conflicts(&Locale::default()).conflicts
 }
 
 /// Number of lines whose order is compared. It is greater than the number of lines in the shared array of a

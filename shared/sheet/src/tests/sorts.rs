@@ -4,7 +4,7 @@ use super::*;
 use crate::style::rules::{Operand, Rule, Test};
 
 /// Returns two users who share these tab-separated rows.
-fn users_with(rows: &str) -> Vec<SheetDocument> {
+pub(super) fn users_with(rows: &str) -> Vec<SheetDocument> {
     let mut all = people(2);
     let rows = rows.lines().enumerate();
     let cells =
@@ -15,7 +15,7 @@ fn users_with(rows: &str) -> Vec<SheetDocument> {
 }
 
 /// Synchronizes the users, and returns the first four cells of a column.
-fn column(all: &mut [SheetDocument], col: usize) -> String {
+pub(super) fn column(all: &mut [SheetDocument], col: usize) -> String {
     sync_all(all);
     let reloaded = Workbook::of_state(&all[0].document().snapshot().unwrap()).unwrap();
     all.iter().for_each(|user| assert_eq!(seen(user), seen_in(&reloaded)));
@@ -43,17 +43,39 @@ fn references_keep_their_address_through_two_concurrent_sorts() {
     let mut all = users_with("3\t=A1/$A$1\n1\t=A2/$A$1\n2\t=A3/$A$1\n=A1+A2");
     let first = sort(&mut all[0], 1, [1, 2, 0]);
     sort(&mut all[1], 1, [0, 2, 1]);
-    assert_eq!(warnings(&first, &mut all[1]), []);
+    assert_eq!(deliver(&first, &mut all[1]), []);
     assert_eq!([0, 1].map(|col| column(&mut all, col)), ["3,2,1,=A1+A2", "=A1/$A$1,=A2/$A$1,=A3/$A$1,"]);
 }
 
 #[test]
-fn both_users_are_warned_when_they_sort_running_totals_concurrently() {
-    let mut all = users_with("3\t=SUM(A$1:A1)\n1\t=SUM(A$1:A2)\n2\t=SUM(A$1:A3)");
-    let edits = [sort(&mut all[1], 1, [1, 2, 0]), sort(&mut all[0], 1, [0, 2, 1])];
-    for (edit, user) in edits.iter().zip(&mut all) {
-        assert_eq!(warnings(edit, user), [Change::Reordered(FIRST_SHEET.into())]);
+fn running_totals_survive_concurrent_sorts_and_moves() {
+    let orders = [[1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]];
+    for (one, other) in orders.iter().flat_map(|one| (0..=orders.len()).map(move |index| (one, index))) {
+        let mut all =
+            users_with("\t\t0\n3\t=SUM(A$2:A2)\t=C1+A2\n1\t=SUM(A$2:A3)\t=C2+A3\n2\t=SUM(A$2:A4)\t=C3+A4");
+        all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 2), one).unwrap();
+        match orders.get(other) {
+            Some(order) => all[1].sort_rows(FIRST_SHEET, range(1, 0, 3, 2), order).unwrap(),
+            None => all[1].move_dimension(FIRST_SHEET, Axis::Row, 1, 1, 3).unwrap(),
+        };
+        let expected = [",=SUM(A$2:A2),=SUM(A$2:A3),=SUM(A$2:A4)", "0,=C1+A2,=C2+A3,=C3+A4"];
+        assert_eq!([1, 2].map(|col| column(&mut all, col)), expected, "{one:?}, {other}");
     }
+}
+
+#[test]
+fn a_running_total_can_be_filled_down_during_a_sort() {
+    let mut all = users_with("3\n1\n2");
+    sort(&mut all[0], 0, [1, 2, 0]);
+    all[1].type_into(FIRST_SHEET, at(0, 1), "=SUM(A$1:A1)").unwrap();
+    all[1].autofill(FIRST_SHEET, range(0, 1, 0, 1), range(0, 1, 2, 1), true).unwrap();
+    assert_eq!(column(&mut all, 1), "=SUM(A$1:A1),=SUM(A$1:A2),=SUM(A$1:A3),");
+
+    // Elsewhere, the formula no longer depends on its old row.
+    let cut = all[0].cut(FIRST_SHEET, range(1, 1, 1, 1)).unwrap();
+    all[0].paste(FIRST_SHEET, range(3, 2, 3, 2), &cut).unwrap();
+    sort(&mut all[0], 1, [1, 2, 0]);
+    assert_eq!(column(&mut all, 2), ",,,=SUM(A$1:A2)");
 }
 
 #[test]
@@ -176,13 +198,31 @@ fn a_running_balance_still_reads_the_row_above_after_a_sort() {
 
 #[test]
 fn the_formula_of_a_conditional_format_survives_a_sort_and_grows_with_its_table() {
-    let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
-    user.sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
-    let values = vec![Operand::Text("=$B2>AVERAGE($B$2:$B$3)".into())];
-    user.add_rule(FIRST_SHEET, range(1, 0, 2, 1), &Rule { test: Test::Formula, values, ..Rule::default() })
+    for is_older_than_table in [false, true] {
+        let user =
+            &mut (if is_older_than_table { users_with } else { users_with_table })("a\tb\n1\t1\n2\t2")[0];
+        user.sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
+        let values = vec![Operand::Text("=$B2>AVERAGE($B$2:$B$3)".into())];
+        user.add_rule(
+            FIRST_SHEET,
+            range(1, 0, 2, 1),
+            &Rule { test: Test::Formula, values, ..Rule::default() },
+        )
         .unwrap();
-    user.type_into(FIRST_SHEET, at(3, 1), "3").unwrap();
-    user.sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[3, 1, 2]).unwrap();
-    let sheet = &user.workbook().sheets()[0];
-    assert_eq!(sheet.rules()[0].shown_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
+        is_older_than_table.then(|| user.make_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap());
+        user.type_into(FIRST_SHEET, at(3, 1), "3").unwrap();
+        user.sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[3, 1, 2]).unwrap();
+        let sheet = &user.workbook().sheets()[0];
+        assert_eq!(sheet.rules()[0].shown_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
+    }
+}
+
+#[test]
+fn an_empty_row_does_not_reset_a_balance_that_was_sorted_concurrently() {
+    let mut all = users_with("\t100\n3\n1");
+    all[0].sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
+    all[1].type_all(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();
+    sync_all(&mut all);
+    all[0].insert_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
+    assert_eq!(column(&mut all, 1), "100,=B1+A2,,=B2+A4");
 }

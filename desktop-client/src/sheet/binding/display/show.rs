@@ -6,10 +6,8 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use rustidocs_sheet::document::changes::{REORDERED, TORN};
 use rustidocs_sheet::{CellKey, CellRange, Change, Dimension, Sheet, SheetId};
 
-use crate::i18n::{filled, tr};
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::grid::Shown;
@@ -77,10 +75,6 @@ impl Binding {
             match change {
                 Change::Sheets | Change::Names => sheets = true,
                 Change::Dimension(sheet) if *sheet == shown => lines = true,
-                Change::Reordered(_) => (self.report)(BindingEvent::Message(tr(REORDERED).into())),
-                Change::Torn(names) => {
-                    (self.report)(BindingEvent::Message(filled(tr(TORN), &[("cells", names)])))
-                }
                 Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) if *sheet == shown => {
                     cells.extend(keys)
                 }

@@ -91,16 +91,13 @@ fn cells_are_continued_and_lines_are_moved_and_frozen() {
 }
 
 #[test]
-fn names_a_sum_that_a_concurrent_move_tore() {
+fn restores_a_sum_that_a_concurrent_move_tore() {
     on_display(|| {
         let mut fixture = table();
         fixture.tells();
         fixture.types("B6", "=SUM(B2:B4)");
         fixture.ben_does(|document, sheet| document.move_dimension(sheet, Axis::Row, 1, 1, 4));
         fixture.hears();
-        assert_eq!(
-            fixture.told(),
-            ["Somebody sorted or moved rows or columns at the same time. Check the ranges in B6."]
-        );
+        fixture.resolves("Restore “B2:B4”");
     });
 }

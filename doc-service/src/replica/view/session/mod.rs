@@ -13,7 +13,6 @@ use rustidocs_document::{Applied, BadUpdate};
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_editor::{Bounds, Refusal, User};
 use rustidocs_runtime::time::{Duration, Instant};
-use rustidocs_sheet::document::changes::REORDERED;
 use rustidocs_sheet::{
     AuthorId, Cell, CellKey, Change, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
 };
@@ -27,7 +26,6 @@ use super::layouts::Layouts;
 use super::request::{Numbered, Request, RequestError};
 use super::summary::Summaries;
 use super::view_outbox::ViewOutbox;
-use super::view_update::ShownNotice;
 use crate::auth::Permissions;
 use crate::replica::presence::People;
 use crate::runtime::outbox::CloseReason;
@@ -379,14 +377,6 @@ impl SheetSession {
                         (stale.view, stale.content) = (true, true);
                         stale.tabs |= has_names;
                     }
-                }
-                Change::Reordered(sheet) => {
-                    let note = ShownNotice { n: 0, code: "reordered", words: REORDERED.to_owned() };
-                    self.clients_of(sheet).for_each(|client| client.tell(note.clone()));
-                }
-                Change::Torn(names) => {
-                    let note = ShownNotice { n: 0, code: "torn", words: names.clone() };
-                    self.clients.values_mut().for_each(|client| client.tell(note.clone()));
                 }
                 Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) => self.touch(sheet, keys),
                 Change::Styles(sheet, None) | Change::Merges(sheet) => {

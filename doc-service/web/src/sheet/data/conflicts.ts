@@ -37,9 +37,11 @@ export class ConflictBar {
     fill(this.list, ...state.conflicts.map(conflict => this.row(conflict)))
   }
 
-  private row({ id, sheet, cell, deleted, lost, current }: Conflict): HTMLElement {
+  private row({ id, sheet, cell, deleted, moved, lost, current }: Conflict): HTMLElement {
     const address = cell === null ? sheet : sheetPrefix(sheet) + cell
-    const sentence = messages[deleted ?? (current.value === '' ? 'cleared' : 'replaced')]({
+    const isNotice = moved !== null && lost.value === ''
+    const cause = isNotice ? moved : moved !== null ? 'torn' : deleted
+    const sentence = messages[cause ?? (current.value === '' ? 'cleared' : 'replaced')]({
       lost: lost.value,
       author: lost.author || messages.someone,
       current: current.value,
@@ -55,14 +57,16 @@ export class ConflictBar {
         address,
       ),
       h('span', {}, sentence),
-      this.buttons([id], messages.restore(shorten(lost.value)), keep),
+      isNotice ? this.buttons([id], '', messages.dismiss) : this.buttons([id], messages.restore(shorten(lost.value)), keep),
     )
   }
 
   private buttons(ids: string[], restore: string, keep: string): HTMLElement | false {
     const button = (label: string, side: ConflictSide): HTMLElement =>
       h('button', { type: 'button', onclick: () => this.on.resolve(ids, side) }, label)
-    return this.canWrite && h('div', { class: 'conflict-actions' }, button(restore, 'lost'), button(keep, 'current'))
+    return (
+      this.canWrite && h('div', { class: 'conflict-actions' }, restore !== '' && button(restore, 'lost'), button(keep, 'current'))
+    )
   }
 }
 

@@ -3,6 +3,8 @@
 //! The buffer always holds the plain source. So positions, input methods and screen readers know nothing of
 //! the preview.
 
+mod grid;
+
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
@@ -11,7 +13,7 @@ use std::rc::{Rc, Weak};
 use gtk::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::{adw, gtk};
-use rustidocs_markdown::{Grid, Kind, Span, outline, spans};
+use rustidocs_markdown::{Kind, Span, outline, spans};
 
 use super::figures::{Figures, Subject};
 use super::input::Input;
@@ -27,10 +29,6 @@ const MARGIN_LINES: i32 = 20;
 const LINE_HEIGHT_MIN: i32 = 18;
 /// Most characters that are styled in each direction from the top of the screen.
 const STYLED_CHARS_MAX: i32 = 20_000;
-/// Room between the content of a cell and its borders, pixels.
-const CELL_PADDING: i32 = 12;
-/// Width of an empty column without its padding, pixels.
-const CELL_WIDTH_MIN: i32 = 36;
 /// Most cells whose width is remembered.
 const WIDTHS_MAX: usize = 10_000;
 
@@ -248,6 +246,7 @@ impl Preview {
             preview: self,
             passage: &passage,
             spans: &spans,
+            carets,
             looks: Vec::new(),
             ornaments: Vec::new(),
         };
@@ -275,6 +274,8 @@ struct Styling<'a> {
     preview: &'a Preview,
     passage: &'a Passage,
     spans: &'a [Span],
+    /// The head and the anchor of the selection.
+    carets: [usize; 2],
     looks: Vec<(Look, Range<i32>)>,
     ornaments: Vec<Ornament>,
 }
@@ -334,68 +335,12 @@ impl Styling<'_> {
         }
     }
 
-    /// Puts the cells below each other: each pipe becomes as wide as the free room at its place. A table that
-    /// is wider than the view shows its source.
-    fn grid(&mut self, grid: &Grid, whole: &Range<usize>, width: i32) {
-        let sizes: Vec<Vec<i32>> = (grid.rows.iter().enumerate())
-            .map(|(row, cells)| cells.iter().map(|(_, content)| self.cell_width(content, row == 0)).collect())
-            .collect();
-        let mut edges = vec![0];
-        for column in 0..grid.aligns.len() {
-            let widest = sizes.iter().filter_map(|row| row.get(column)).max().unwrap_or(&0);
-            edges.push(edges[column] + widest.max(&CELL_WIDTH_MIN) + 2 * CELL_PADDING);
-        }
-        if edges.last().is_some_and(|right| *right > width) {
-            return self.add(Look::Fixed, whole);
-        }
-        let (pipe_width, space_width, mut read) = (self.measure("|", []), self.measure(" ", []), whole.start);
-        for (row, (cells, sizes)) in grid.rows.iter().zip(&sizes).enumerate() {
-            let mut x = 0;
-            for (column, ((pipe, content), size)) in cells.iter().zip(sizes).enumerate() {
-                let free = edges[column + 1] - edges[column] - size - 2 * CELL_PADDING;
-                let start =
-                    edges[column] + CELL_PADDING + grid.aligns[column].room_before(free as usize) as i32;
-                // Pango spaces a letter on both sides, but not at the start of a line.
-                let room = (start - x - pipe_width) * if column == 0 { 2 } else { 1 };
-                self.add(Look::Hidden, &(read..*pipe));
-                for look in [Look::Blank, Look::Row, Look::Spaced(room.max(0))] {
-                    self.add(look, &(*pipe..pipe + 1));
-                }
-                self.add(Look::Hidden, &(pipe + 1..content.start));
-                if row == 0 {
-                    self.add(Look::Bold, content);
-                }
-                (x, read) = (start + size, content.end);
-                // The caret takes its height from the text around it.
-                if self.passage.source[read..].starts_with(' ') {
-                    (x, read) = (x + space_width, read + 1);
-                }
-            }
-        }
-        self.add(Look::Hidden, &(read..whole.end));
-        let starts = grid.rows.iter().filter_map(|cells| cells.first());
-        let rows = starts.map(|(pipe, _)| self.passage.char(*pipe)).collect();
-        let contents = |row: &Vec<_>| row.iter().map(|(_, content)| self.passage.chars(content)).collect();
-        self.ornaments.push(Ornament::Grid { rows, edges, cells: grid.rows.iter().map(contents).collect() });
-    }
-
-    fn cell_width(&self, content: &Range<usize>, is_head: bool) -> i32 {
-        let words = &self.passage.source[content.clone()];
-        // Delimiters show at the caret, so the source alone does not determine the width.
-        let first = self.spans.partition_point(|it| it.range.start < content.start);
-        let inside = self.spans[first..].iter().take_while(|it| it.range.start < content.end);
-        let looks = inside.flat_map(|Span { range, kind }| {
-            Look::of(kind).iter().map(|look| (*look, range.start - content.start..range.end - content.start))
-        });
-        let looks = looks.chain(is_head.then_some((Look::Bold, 0..words.len()))).collect();
-        let mut widths = self.preview.widths.borrow_mut();
-        *widths
-            .entry((words.to_owned(), looks))
-            .or_insert_with_key(|(_, looks)| self.measure(words, looks.clone()))
-    }
-
     /// The width of words with these looks, pixels.
     fn measure(&self, words: &str, looks: impl IntoIterator<Item = (Look, Range<usize>)>) -> i32 {
+        self.layout(words, looks).pixel_size().0
+    }
+
+    fn layout(&self, words: &str, looks: impl IntoIterator<Item = (Look, Range<usize>)>) -> pango::Layout {
         let attributes = pango::AttrList::new();
         for (look, bytes) in looks {
             for mut attribute in look.font() {
@@ -404,9 +349,9 @@ impl Styling<'_> {
                 attributes.insert(attribute);
             }
         }
-        let layout = self.preview.view.create_pango_layout(Some(&words.replace('\0', "\u{FFFD}")));
+        let layout = self.preview.view.create_pango_layout(Some(&words.replace('\0', "?")));
         layout.set_attributes(Some(&attributes));
-        layout.pixel_size().0
+        layout
     }
 
     fn add(&mut self, look: Look, bytes: &Range<usize>) {
@@ -415,5 +360,4 @@ impl Styling<'_> {
 }
 
 #[cfg(test)]
-#[path = "preview_test.rs"]
 mod tests;

@@ -3,9 +3,14 @@
 //! Any peer may delete a duplicate, because all of them keep the same copy. Only the author of a marker or a
 //! row inserts anything. Document positions count characters here.
 
+mod memory;
+mod table_diff;
+mod tables;
+
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+pub use memory::TableMemory;
 use rustidocs_document::TextDocument;
 use rustidocs_document::guard::Broken;
 use rustidocs_document::text::{Delta, TextChange, VisibleText};
@@ -13,7 +18,7 @@ use rustidocs_document::text::{Delta, TextChange, VisibleText};
 use crate::dialect::URL_BYTES_MAX;
 use crate::formats::line_mark;
 use crate::lines::{Prefix, run};
-use crate::tables::{EMPTY_CELL, cells, is_delimiter_row, is_row};
+use crate::tables::{is_delimiter_row, is_row};
 
 /// Most changes that are examined in one update, and most delimiters on one line. Each costs a search through
 /// the document's edits.
@@ -36,6 +41,8 @@ const PAIRS: [(&str, &str); 6] =
 pub enum Cause {
     /// Updates from other users.
     Remote,
+    /// The updates that this editor missed while it was offline or closed.
+    Reconnect,
     /// This user's undo or redo, which can restore markup that another user has restored or replaced already.
     Undo {
         /// True if the reverted step had inserted something.
@@ -44,7 +51,7 @@ pub enum Cause {
 }
 
 /// Repairs a document that `steps` have just changed from `before`. Returns the change to show and publish,
-/// or `None` if nothing collided.
+/// or `None` if nothing collided. After an undo, publish both in one update, or peers will repair it too.
 ///
 /// # Errors
 ///
@@ -54,6 +61,7 @@ pub fn repair(
     before: &VisibleText,
     steps: &[Delta],
     cause: Cause,
+    memory: &mut TableMemory,
 ) -> Result<Option<TextChange>, Broken> {
     let (text, changes) = (document.visible(), changes(before, steps));
     let mut repair = Repair { document, changes: &changes, cause, splices: Vec::new() };
@@ -66,27 +74,35 @@ pub fn repair(
         let line = Line::of(text, number);
         repair.block_markers(&line);
         repair.checkbox(&line);
+        if number > 0 && matches!(cause, Cause::Undo { .. }) {
+            repair.first_number(&Line::of(text, number - 1), &line);
+        }
         let is_row_above =
             |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::of(text, it).text));
         if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
-            repair.table(&line, number);
+            repair.alignments(&line);
         }
         pairs.extend(repair.pairs(&line));
     }
     repair.formats(&pairs);
     repair.stranded_ticks();
 
-    let (mut splices, mut done) = (repair.splices, 0);
+    let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
+    // Text that was rescued for other users must not disappear with this user's next undo.
+    let is_own = splices.is_empty() || cause == Cause::Remote;
+    splices.extend(repair.splices);
     splices.sort_by_key(|(range, _)| (range.start, range.end));
     splices.retain(|(range, _)| (done <= range.start).then(|| done = range.end).is_some());
-    if splices.is_empty() { Ok(None) } else { document.repair(&splices) }
+    let amends = is_own && splices.iter().any(|(_, text)| !text.is_empty());
+    if splices.is_empty() { Ok(None) } else { document.repair(&splices, amends) }
 }
 
 struct Change {
     /// The new characters.
     inserted: Range<usize>,
-    /// The text that they replace.
+    /// The text that they replace, and its position before the change.
     deleted: String,
+    old_start: usize,
 }
 
 fn changes(before: &VisibleText, steps: &[Delta]) -> Vec<Change> {
@@ -102,7 +118,7 @@ fn changes(before: &VisibleText, steps: &[Delta]) -> Vec<Change> {
             }
         }
         if !is_retain(&group[0]) {
-            changes.push(Change { inserted: start..new, deleted: before.slice(old_start..old) });
+            changes.push(Change { inserted: start..new, deleted: before.slice(old_start..old), old_start });
         }
     }
     changes
@@ -123,11 +139,6 @@ impl Line {
             document.len()
         };
         Line { start, end, text: document.slice(start..end) }
-    }
-
-    /// Converts a byte offset in the line to a position in the document.
-    fn position(&self, byte: usize) -> usize {
-        self.start + self.text[..byte].chars().count()
     }
 
     /// Returns the heading, list or quote marker at a position, or an empty string.
@@ -206,6 +217,20 @@ impl Repair<'_> {
         }
     }
 
+    /// Repairs a restored number on an item that another user has nested. Such a list must start at 1.
+    fn first_number(&mut self, above: &Line, line: &Line) {
+        let [outer, inner] = [above, line].map(|line| Prefix::of(&line.text));
+        let start = line.start + inner.lead.len();
+        if outer.is_item()
+            && inner.lead.len() >= outer.lead.len() + outer.marker.len()
+            && !["", "1"].contains(&inner.digits())
+            && self.splices.iter().all(|(range, _)| !range.contains(&start))
+            && self.document.author(start - 1) != self.document.author(start)
+        {
+            self.splices.push((start..start + inner.digits().len(), "1".into()));
+        }
+    }
+
     /// Repairs `- [xx]`.
     fn checkbox(&mut self, line: &Line) {
         let prefix = Prefix::of(&line.text);
@@ -233,47 +258,12 @@ impl Repair<'_> {
         }
     }
 
-    /// Repairs doubled colons in a delimiter row, and the rows that missed a column's insertion or its undo.
-    fn table(&mut self, delimiter: &Line, number: usize) {
+    /// Repairs doubled colons in a delimiter row.
+    fn alignments(&mut self, delimiter: &Line) {
         let pairs = (delimiter.start + 1..).zip(delimiter.text.as_bytes().windows(2));
         for (at, _) in pairs.filter(|(_, pair)| *pair == b"::").take(DELIMITERS_MAX) {
             if self.collides(at, true) {
                 self.delete(at..at + 1);
-            }
-        }
-        let text = self.document.visible();
-        let (mut added, mut removed) = (Vec::new(), Vec::new());
-        let is_inside = |it: &&Change| delimiter.start < it.inserted.start && it.inserted.end < delimiter.end;
-        for Change { inserted, deleted } in self.changes.iter().filter(is_inside) {
-            let column = text.slice(delimiter.start..inserted.start).matches('|').count().saturating_sub(1);
-            let new = text.slice(inserted.clone());
-            let old_column = (column + usize::from(new.starts_with('|'))).saturating_sub(added.len());
-            added.extend(new.matches('|').map(|_| old_column));
-            removed.extend(
-                (deleted.matches('|').count() == 1).then_some(column + usize::from(deleted.starts_with('|'))),
-            );
-        }
-        let columns = cells(&delimiter.text, 0..delimiter.text.len()).len();
-        // A command changes the header in the same update. A user who edits the source does not.
-        let header = text.scalar_of_line(number - 1)..delimiter.start;
-        let is_in_header = |Change { inserted, deleted }: &Change| {
-            header.contains(&inserted.start)
-                && (deleted.contains('|') || text.slice(inserted.clone()).contains('|'))
-        };
-        if added.len() > DELIMITERS_MAX || !self.changes.iter().any(is_in_header) {
-            return;
-        }
-        let rows = (number + 1..text.lines()).map(|number| Line::of(text, number));
-        for row in rows.take_while(|row| is_row(&row.text)) {
-            let cells = cells(&row.text, 0..row.text.len());
-            if cells.len() < columns && removed.is_empty() && !added.is_empty() && self.is_own(row.start) {
-                let starts = added.iter().filter_map(|column| Some(row.position(cells.get(*column)?.start)));
-                self.splices.extend(starts.map(|at| (at..at, EMPTY_CELL.to_owned())));
-            } else if let ([], [column]) = (&added[..], &removed[..])
-                && let Some(cell) = cells.get(*column).filter(|_| cells.len() > columns)
-                && row.text[cell.clone()].trim().is_empty()
-            {
-                self.delete(row.position(cell.start)..row.position(cell.end) + 1);
             }
         }
     }
@@ -376,9 +366,15 @@ impl Repair<'_> {
             self.relocate(&second.opener, first.opener.start);
         } else if closers.is_some_and(|at| self.collides(at, false)) {
             self.remove(if second.mark == LINK { first } else { second });
-        } else if second.mark.starts_with(['*', '~'])
-            && !first.mark.starts_with('`')
-            && self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
+        } else if [first.mark, second.mark].contains(&FENCE) {
+            // A fence has a line of its own, and cannot move.
+        } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
+            // Code and links cannot be split, so the other format gives way.
+            self.relocate(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
+        } else if first.mark == "`" || !second.mark.starts_with(['*', '~']) {
+            let after = first.closer.end + usize::from(self.has(first.closer.end, " "));
+            (after < second.closer.start).then(|| self.relocate(&second.opener, after));
+        } else if self.changes.iter().any(|it| it.inserted.contains(&first.closer.start))
             && self.is_own(second.opener.start)
         {
             // Our format ends inside the other one, and resumes after it.
@@ -407,7 +403,7 @@ impl Repair<'_> {
     /// that, so the caller must know that the markup `is_meaningless` as it stands.
     fn collides(&self, at: usize, is_meaningless: bool) -> bool {
         match self.cause {
-            Cause::Remote => {
+            Cause::Remote | Cause::Reconnect => {
                 self.changes.iter().any(|it| it.inserted.start <= at && at <= it.inserted.end)
                     && self.document.collision(at).is_some()
             }

@@ -1,11 +1,13 @@
-// Cleans up markup that several users inserted at the same place, as in `shared/markdown/src/repair.rs`.
+// Cleans up markup that several users inserted at the same place, as in `shared/markdown/src/repair`.
 
 import { type ChangeDesc, type Extension, Facet, type Line, type Text } from '@codemirror/state'
 import { ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import * as Y from 'yjs'
+import { blockAt, markerAt, prefixOf } from '../lists'
+import { followCell, isDelimiterRow, isRow } from '../tables'
 import { Authorship } from './authorship'
-import { blockAt, markerAt, prefixOf } from './lists'
-import { cellsOf, EMPTY_CELL, isDelimiterRow, isRow } from './tables'
+import type { TableMemory } from './memory'
+import { planTables, type Splice } from './tables'
 
 /** Most changes that are examined in one update, and most delimiters on one line. */
 const CHANGES_MAX = 500
@@ -28,6 +30,7 @@ const AMENDMENT = 'amendment'
 export interface SharedText {
   text: Y.Text
   undoManager: Y.UndoManager
+  memory: TableMemory
 }
 
 /** The step that was just undone or redone, or `null` for a remote change. */
@@ -46,26 +49,55 @@ export const repairing: Extension = ViewPlugin.define(view => {
     shown = undefined
     if (update === undefined || view.state.readOnly || (local && undone === null) || text.length !== update.state.doc.length)
       return
-    repair(shared, update.startState.doc, update.state.doc, update.changes, undone)
+    repair(shared, update.startState.doc, update.state.doc, update.changes, undone, origin?.synced !== true)
+    // The editor shows the repair only when this transaction has ended.
+    if (!local) queueMicrotask(() => followCaret(update))
   }
   text.doc!.on('afterTransaction', finished)
   return {
     update: update => {
       if (update.docChanged) shown = update
+      if (update.transactions.some(it => it.isUserEvent('input')))
+        queueMicrotask(() => shared.memory.record(update.startState.doc, update.changes))
     },
     destroy: () => text.doc!.off('afterTransaction', finished),
   }
 })
 
-/** Repairs a shared text that has just changed from `before` to `doc`. */
-export function repair({ text, undoManager }: SharedText, before: Text, doc: Text, changed: ChangeDesc, undone: UndoStep): void {
+/** Keeps the selection in its table cell if a change has deleted cells. */
+function followCaret({ view, startState: { doc, selection }, changes }: ViewUpdate): void {
+  let deletesCells = false
+  changes.iterChangedRanges((from, to) => {
+    deletesCells ||= doc.sliceString(from, to).includes('|')
+  })
+  if (!deletesCells) return
+  const follow = (end: 'anchor' | 'head') => followCell(doc, selection.main[end], view.state.doc, view.state.selection.main[end])
+  const [anchor, head] = [follow('anchor'), follow('head')]
+  if (anchor !== undefined && head !== undefined) view.dispatch({ selection: { anchor, head } })
+}
+
+/**
+ * Repairs a shared text that has just changed from `before` to `doc`. Call it from `afterTransaction`: the update of an
+ * undo then includes what the repair inserts, so that peers do not insert it too.
+ */
+export function repair(
+  { text, undoManager, memory }: SharedText,
+  before: Text,
+  doc: Text,
+  changed: ChangeDesc,
+  undone: UndoStep,
+  isReconnect: boolean,
+): void {
   const changes: Change[] = []
   changed.iterChangedRanges((start, end, from, to) => {
     if (changes.length < CHANGES_MAX) changes.push({ from, to, deleted: before.sliceString(start, end) })
   })
-  const splices = new Repair(doc, new Authorship(text), changes, undone).plan()
+  const cause = undone !== null ? 'undo' : isReconnect ? 'reconnect' : 'remote'
+  const inTables = planTables(before, doc, changed, new Authorship(text), cause, memory)
+  const splices = [...inTables, ...new Repair(doc, new Authorship(text), changes, undone).plan()]
   if (splices.length === 0) return
-  const amends = splices.some(({ insert }) => insert)
+  // Text that was rescued for other users must not disappear with this user's next undo.
+  const amends = (inTables.length === 0 || cause === 'remote') && splices.some(({ insert }) => insert)
   if (amends) {
     undoManager.addTrackedOrigin(AMENDMENT)
     undoManager.lastChange = Date.now()
@@ -93,8 +125,6 @@ interface Part {
 /** New characters, and the text that they replace. */
 type Change = Part & { deleted: string }
 
-type Splice = Part & { insert?: string }
-
 /** The two delimiters of one formatting command. */
 interface Pair {
   mark: string
@@ -107,8 +137,6 @@ const hadInsertions = (step: UndoStep): boolean =>
   [...(step?.insertions.clients ?? [])].some(([client, ranges]) =>
     ranges.some(({ clock, len }) => !Y.isDeleted(step!.deletions, Y.createID(client, clock + len - 1))),
   )
-
-const pipesIn = (text: string): number => text.split('|').length - 1
 
 class Repair {
   private readonly splices: Splice[] = []
@@ -130,7 +158,8 @@ class Repair {
     for (const line of lines) {
       this.blockMarkers(line)
       this.checkbox(line)
-      if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.table(line)
+      if (line.number > 1 && this.undone !== null) this.firstNumber(line)
+      if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.alignments(line)
     }
     this.formats(lines.flatMap(line => this.pairs(line)))
     this.strandedTicks()
@@ -169,6 +198,16 @@ class Repair {
     }
   }
 
+  /** Repairs a restored number on an item that another user has nested. Such a list must start at 1. */
+  private firstNumber(line: Line): void {
+    const [outer, inner] = [prefixOf(this.doc.line(line.number - 1).text), prefixOf(line.text)]
+    const [from, digits] = [line.from + inner.lead.length, inner.marker.slice(0, -2)]
+    if (outer.marker === '' || inner.lead.length < outer.lead.length + outer.marker.length || ['', '1'].includes(digits)) return
+    if (this.splices.some(splice => splice.from <= from && from < splice.to)) return
+    if (this.history.author(from - 1) !== this.history.author(from))
+      this.splices.push({ from, to: from + digits.length, insert: '1' })
+  }
+
   /** Repairs `- [xx]`. */
   private checkbox({ from, text }: Line): void {
     const { marker, length } = prefixOf(text)
@@ -193,29 +232,10 @@ class Repair {
     })
   }
 
-  /** Repairs doubled colons in a delimiter row, and the rows that missed a column's insertion or its undo. */
-  private table(delimiter: Line): void {
+  /** Repairs doubled colons in a delimiter row. */
+  private alignments(delimiter: Line): void {
     const doubled = [...delimiter.text.matchAll(/(?<=:):/g)].slice(0, DELIMITERS_MAX).map(({ index }) => delimiter.from + index)
     for (const at of doubled) if (this.collides(at, true)) this.delete(at, at + 1)
-    const [added, removed]: [number[], number[]] = [[], []]
-    for (const { from, to, deleted } of this.changes.filter(({ from, to }) => delimiter.from < from && to < delimiter.to)) {
-      const [column, inserted] = [pipesIn(this.doc.sliceString(delimiter.from, from)) - 1, this.doc.sliceString(from, to)]
-      added.push(...Array(pipesIn(inserted)).fill(column + Number(inserted[0] === '|') - added.length))
-      if (pipesIn(deleted) === 1) removed.push(column + Number(deleted[0] === '|'))
-    }
-    // A command changes the header in the same update. A user who edits the source does not.
-    const isInHeader = ({ from, to, deleted }: Change): boolean =>
-      this.doc.lineAt(from).number === delimiter.number - 1 && (deleted + this.doc.sliceString(from, to)).includes('|')
-    if (added.length > DELIMITERS_MAX || !this.changes.some(isInHeader)) return
-    const columns = cellsOf(delimiter.text).length
-    for (const { from, text } of blockAt(this.doc, delimiter.from, isRow).filter(row => row.from > delimiter.from)) {
-      const cells = cellsOf(text)
-      const extra = cells.length > columns && added.length === 0 && removed.length === 1 && cells[removed[0]!]
-      if (extra && text.slice(...extra).trim() === '') this.delete(from + extra[0], from + extra[1] + 1)
-      if (cells.length >= columns || removed.length > 0 || added.length === 0 || !this.history.isOwn(from)) continue
-      for (const start of added.flatMap(column => cells[column]?.[0] ?? []))
-        this.splices.push({ from: from + start, to: from + start, insert: EMPTY_CELL })
-    }
   }
 
   /** Finds the pairs that open on a line, if it has gained a delimiter or a line break. */
@@ -278,7 +298,14 @@ class Repair {
     if (closers && first.mark !== '`' && second.mark !== LINK) this.relocate(second.closer, first.closer.from)
     else if (isWrappedLink || markerAt(between, 0) === between) this.relocate(second.opener, first.opener.from)
     else if (closers && this.collides(closers, false)) this.remove(second.mark === LINK ? first : second)
-    else if (/^[*~]/.test(second.mark) && first.mark[0] !== '`' && this.history.isOwn(second.opener.from)) {
+    else if ([first.mark, second.mark].includes(FENCE)) return
+    // Code and links cannot be split, so the other format gives way.
+    else if (/^[*~]/.test(first.mark) && !/^[*~]/.test(second.mark))
+      this.relocate(first.closer, second.opener.from - Number(between.endsWith(' ')))
+    else if (first.mark === '`' || !/^[*~]/.test(second.mark)) {
+      const after = first.closer.to + Number(this.has(first.closer.to, ' '))
+      if (after < second.closer.from) this.relocate(second.opener, after)
+    } else if (this.history.isOwn(second.opener.from)) {
       const { from, to } = first.closer
       if (!this.changes.some(change => change.from <= from && from < change.to)) return
       // Our format ends inside the other one, and resumes after it.

@@ -105,3 +105,28 @@ fn the_table_of_contents_gets_room_follows_the_text_and_leads_to_its_headings() 
         });
     });
 }
+
+#[test]
+fn a_long_cell_wraps_and_its_lines_can_be_clicked() {
+    on_display(|| {
+        show(
+            &format!("x\n\n|a|b|\n|-|-|\n|first {}last|c|\n|d|e|", "wörd ".repeat(40)),
+            |preview, buffer| {
+                let [header, beside, below] = ["b|", "c|", "d|"].map(|cell| place(preview, cell));
+                assert!((header.x() - beside.x()).abs() <= 2, "{header:?} {beside:?}");
+                assert!(below.y() - beside.y() > 3 * beside.height(), "{below:?} {beside:?}");
+                let (x, y) = preview.view.buffer_to_window_coords(
+                    gtk::TextWindowType::Widget,
+                    beside.x() - 16,
+                    below.y() - 20,
+                );
+                assert!(preview.click(x.into(), y.into(), gdk::ModifierType::empty()));
+                assert_eq!(
+                    buffer.iter_at_offset(buffer.cursor_position()).slice(&buffer.end_iter()),
+                    "|c|\n|d|e|"
+                );
+                assert!((place(preview, "d|").y() - below.y()).abs() <= 1, "the row keeps its height");
+            },
+        )
+    });
+}

@@ -34,6 +34,13 @@ export class Authorship {
     return start < at && at < (this.neighbour(left, 0, at) ?? Infinity) ? start : undefined
   }
 
+  /** True if the character at `at` was inserted after one that has been deleted. */
+  followsDeleted(at: number): boolean {
+    const [id, { store }] = [this.idAt(at), this.text.doc!]
+    const item = id && Y.getItem(store, id)
+    return !!item?.origin && item.id.clock === id?.clock && Y.getItem(store, item.origin).deleted
+  }
+
   /** Returns where the author of a character beside `at` saw its neighbour. Skips their own deleted characters. */
   private neighbour(id: Y.ID, side: -1 | 0, at: number, skipped = 0): number | undefined {
     const item = Y.getItem(this.text.doc!.store, id)

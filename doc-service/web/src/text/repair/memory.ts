@@ -1,0 +1,52 @@
+// What the repair of tables remembers between changes, as in `shared/markdown/src/repair/memory.rs`.
+
+import type { ChangeDesc, Text } from '@codemirror/state'
+import * as Y from 'yjs'
+import { cellsOf, NEW_CELL } from '../tables'
+
+const ROWS_MAX = 64
+
+interface DeletedRow {
+  place: Y.RelativePosition
+  /** The text that undo restores. */
+  original: string
+  /** The same row in the current columns. */
+  current: string
+}
+
+/** The memory of one editor. */
+export class TableMemory {
+  /** True once another user has changed a table. Until then, undo needs no repair. */
+  isShared = false
+  /** True once such a change has arrived live. Until then, any text may be from this user's last session. */
+  isLive = false
+  /** The rows that the user has deleted or moved, latest first. Undo restores them in the current columns. */
+  private rows: DeletedRow[] = []
+
+  constructor(private readonly text: Y.Text) {}
+
+  /** Remembers the row that a local change has just deleted, if any. */
+  record(before: Text, changes: ChangeDesc): void {
+    changes.iterChangedRanges((from, to, at) => {
+      const original = before.sliceString(from, to)
+      if (!/^\n *\|.*$/.test(original)) return
+      const place = Y.createRelativePositionFromTypeIndex(this.text, at, -1)
+      this.rows = [{ place, original, current: original }, ...this.rows].slice(0, ROWS_MAX)
+    })
+  }
+
+  /** Returns the rows that were deleted between two positions, latest first. */
+  within(from: number, to: number): DeletedRow[] {
+    return this.rows.filter(({ place }) => {
+      const at = Y.createAbsolutePositionFromRelativePosition(place, this.text.doc!)?.index ?? -1
+      return from <= at && at <= to
+    })
+  }
+}
+
+/** Follows a change of `count` columns. `sources` has the old index of each new one. */
+export function rearrange(row: DeletedRow, count: number, sources: Array<number | undefined>): void {
+  const cells = cellsOf(row.current).map(([start, end]) => row.current.slice(start - 1, end))
+  if (cells.length === count)
+    row.current = `${row.current.split('|')[0]}${sources.map(source => cells[source ?? -1] ?? NEW_CELL).join('')}|`
+}

@@ -1,0 +1,334 @@
+//! An intent oracle for tests and the simulation: users edit a price list, and a plain model knows the
+//! records and totals that they meant. Its functions panic when something is wrong.
+//!
+//! Users never write the same cell, nor into a row that another one deletes. Rows are only moved within the
+//! list; the sheet crate tests other moves.
+
+#![allow(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "it is test code")]
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rustidocs_calc::Values;
+use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, formula};
+use serde_json::{Value, json};
+
+use crate::{Outcome, Refusal, User, apply};
+
+/// The number of users who share a list.
+pub const USERS: usize = 3;
+const RECORDS: usize = 6;
+
+/// Columns of the list, and those of the labels and the total beside it.
+const NAME: usize = 0;
+const PRICE: usize = 1;
+const SHARE: usize = 2;
+const RUNNING: usize = 3;
+const LABEL: usize = 5;
+const TOTAL: usize = 6;
+
+/// The commands that change records or their order.
+pub const STRUCTURAL: [&str; 9] =
+    ["sort", "move", "insert", "insert_after", "delete", "append_rows", "type", "set_values", "define_name"];
+
+/// The intended effect of a command on the records.
+#[derive(Debug)]
+enum Intent {
+    Nothing,
+    Price(String, f64),
+    /// Deletes a record, and the label beside it.
+    Delete(String, String),
+}
+
+/// The kind of price list. Each has a name, a chart and a conditional format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum List {
+    /// Plain cells with a total below them.
+    Plain,
+    /// A table with shares and running totals, and a total beside it.
+    Table,
+    /// A table of values only.
+    TableWithoutFormulas,
+}
+
+/// A user who edits the list on a replica of their own.
+pub struct ListEditor {
+    /// The replica.
+    pub document: SheetDocument,
+    /// Updates for the other users.
+    pub outbox: Vec<Vec<u8>>,
+    /// The requests so far, for a failure report.
+    pub trace: Vec<String>,
+    list: List,
+    index: usize,
+    user: User,
+    random: Box<dyn FnMut(u64) -> u64>,
+    added: usize,
+    /// The user's commands, each with its number of undo steps.
+    history: Vec<(Intent, usize)>,
+}
+
+impl ListEditor {
+    /// Creates the user with an `index` below [`USERS`]. `random` returns a number below its argument.
+    pub fn new(
+        list: List,
+        index: usize,
+        document: SheetDocument,
+        random: impl FnMut(u64) -> u64 + 'static,
+    ) -> ListEditor {
+        let (outbox, trace, history, added) = Default::default();
+        ListEditor {
+            document,
+            outbox,
+            trace,
+            list,
+            index,
+            user: User::writer("Ana"),
+            random: Box::new(random),
+            added,
+            history,
+        }
+    }
+
+    /// Writes the list into an empty workbook.
+    pub fn create_list(&mut self) {
+        let list = self.list;
+        let rows = initial_records().zip(2..).map(|((name, price), row)| {
+            let formulas = format!("=B{row}/SUM($B$2:$B$7)\t=SUM(B$1:B{row})");
+            format!("{name}\t{price}\t{}\t\tlabel{row}\n", if list == List::Table { &formulas } else { "\t" })
+        });
+        let text = format!("name\tprice\tshare\trunning\n{}", String::from_iter(rows));
+        let total = if list == List::TableWithoutFormulas { "" } else { "=SUM(B2:B7)" };
+        let requests = [
+            json!({"do": "paste", "range": "A1", "text": text}),
+            json!({"do": "type", "at": if list == List::Plain { "B8" } else { "G1" }, "text": total}),
+            json!({"do": "name_cells", "range": "B2:B7", "name": "Prices"}),
+            json!({"do": "insert_chart", "range": "A1:B7"}),
+            json!({"do": "add_rule", "range": "B2:B7", "test": "greater", "values": ["3"], "style": {}}),
+            if list != List::Plain {
+                json!({"do": "make_table", "range": "A1:D7"})
+            } else {
+                json!({"do": "clear", "range": "C1:D7"})
+            },
+            json!({"do": "add_sheet"}),
+        ];
+        requests.into_iter().for_each(|request| _ = self.run(request).unwrap());
+    }
+
+    /// Returns true once everything from [`Self::create_list`] has arrived.
+    pub fn has_list(&self) -> bool {
+        self.document.workbook().sheets().len() > 1
+    }
+
+    /// Applies the updates of other users.
+    pub fn receive(&mut self, updates: &[impl AsRef<[u8]>]) {
+        let (_, results) = self.document.apply(&Vec::from_iter(updates.iter().map(AsRef::as_ref)));
+        assert!(results.iter().all(Result::is_ok), "{results:?}");
+    }
+
+    /// Uses the command with this name at a random place.
+    pub fn act(&mut self, name: &str) {
+        let ((requests, intent), mut steps) = (self.example(name), 0);
+        for request in requests {
+            match self.run(request) {
+                Ok(outcome) => steps += usize::from(!outcome.edit.updates.is_empty()),
+                Err(refusal) => assert!(!STRUCTURAL.contains(&name), "{refusal}"),
+            }
+        }
+        self.history.push((intent, steps));
+    }
+
+    /// Undoes the last command, and sometimes redoes it.
+    pub fn undo(&mut self) {
+        let Some((intent, steps)) = self.history.pop() else { return };
+        (0..steps).for_each(|_| _ = self.run(json!({"do": "undo"})).unwrap());
+        if (self.random)(3) == 0 {
+            (0..steps).for_each(|_| _ = self.run(json!({"do": "redo"})).unwrap());
+            self.history.push((intent, steps));
+        }
+    }
+
+    fn run(&mut self, request: Value) -> Result<Outcome, Refusal> {
+        self.trace.push(request.to_string());
+        let command = serde_json::from_value(request).unwrap();
+        let outcome = apply(&mut self.document, &Values::default(), &mut self.user, command)?;
+        self.outbox.extend(outcome.edit.updates.iter().cloned());
+        Ok(outcome)
+    }
+
+    pub(crate) fn pick<T: Clone>(&mut self, from: &[T]) -> T {
+        from[(self.random)(from.len() as u64) as usize].clone()
+    }
+
+    /// Returns the requests with which a user would use a command, and what the user means by them.
+    fn example(&mut self, name: &str) -> (Vec<Value>, Intent) {
+        let (view, user, is_table) = (View(&self.document), self.index, self.list != List::Plain);
+        let rows = view.record_rows();
+        let own = rows.iter().map(|row| (*row + 1, view.text(*row, NAME), view.text(*row, LABEL)));
+        let own: Vec<_> = own.filter(|(_, name, _)| name.ends_with(&user.to_string())).collect();
+        let chart = view.sheet().charts().next().map_or("", |(id, _)| id).to_owned();
+        let rule = view.sheet().rules().first().map_or("", |rule| &rule.id).to_owned();
+        let ((mine, record, label), any) = (self.pick(&own), self.pick(&rows) + 1);
+        let (first, last) = (rows[0] + 1, rows[rows.len() - 1] + 1);
+        let (cell, prices) = (format!("B{mine}"), format!("B{first}:B{last}"));
+        self.added += 1;
+        let (new, price) = (format!("item{}by{user}", RECORDS + self.added), (1 + (self.random)(98)) as f64);
+        let enter =
+            |row: usize| json!({"do": "set_values", "range": format!("A{row}"), "values": [[new, price]]});
+        let insert = |row: usize| json!({"do": "insert", "range": format!("A{row}"), "axis": "rows"});
+        let adds = |requests| (requests, Intent::Price(new.clone(), price));
+        let reprices = |request| (vec![request], Intent::Price(record.clone(), price));
+        let on_prices = |mut fields: Value| {
+            fields["range"] = prices.clone().into();
+            fields
+        };
+        let mut request = match name {
+            "type" => return reprices(json!({"do": name, "at": cell, "text": price.to_string()})),
+            "paste" => return reprices(json!({"do": name, "range": cell, "text": price.to_string()})),
+            // Only one user fills the next free row.
+            "set_values" if is_table && user == 0 => return adds(vec![enter(last + 1)]),
+            "set_values" => return reprices(json!({"do": name, "range": cell, "values": [[price]]})),
+            "append_rows" if is_table => {
+                return adds(vec![json!({"do": name, "values": [[new, price]]})]);
+            }
+            "append_rows" => return adds(vec![insert(last + 1), enter(last + 1)]),
+            "insert" => {
+                // Above a plain list, a row is outside of its total.
+                let row = any.max(first + usize::from(!is_table));
+                return adds(vec![insert(row), enter(row)]);
+            }
+            "insert_after" => {
+                let row = any.min(last - 1);
+                let request =
+                    json!({"do": "table", "what": name, "range": format!("A{row}"), "axis": "rows"});
+                return adds(vec![request, enter(row + 1)]);
+            }
+            "delete" if own.len() > 1 => {
+                return (
+                    vec![json!({"do": name, "range": cell, "axis": "rows"})],
+                    Intent::Delete(record, label),
+                );
+            }
+            // Undo and redo follow the other commands.
+            "delete" | "undo" | "redo" => return (Vec::new(), Intent::Nothing),
+            "sort" => {
+                let by = json!([{"col": self.pick(&["A", "B"]), "down": self.pick(&[true, false])}]);
+                let range = format!("A{}:D{last}", self.pick(&[first, first, first + 1]));
+                json!({"what": name, "range": range, "by": by, "header": false})
+            }
+            "move" => json!({"what": name, "range": cell, "axis": "rows", "to": self.pick(&[any - 1, any])}),
+            "define_name" => {
+                json!({"name": format!("Prices_{user}_{}", self.added), "formula": format!("={prices}")})
+            }
+            "name_cells" => on_prices(json!({"name": format!("Prices_{user}_{}", self.added)})),
+            "bold" | "italic" | "underline" | "strike" | "unmerge" | "delete_notes" | "copy" => {
+                on_prices(json!({}))
+            }
+            "format" => on_prices(json!({"change": {"fill": "#fbd3d3"}})),
+            "add_rule" => on_prices(json!({"test": "less", "values": ["3"], "style": {}})),
+            "choices" => on_prices(json!({"source": "1, 2"})),
+            "insert_chart" => json!({"range": format!("A1:B{last}")}),
+            "change_chart" | "delete_chart" => json!({"chart": chart, "title": "Prices"}),
+            "remove_rule" => json!({"rule": rule}),
+            "hide" | "show" | "resize" => json!({"range": cell, "axis": "rows", "pixels": 40}),
+            "note" | "freeze_panes" => json!({"at": cell, "text": "Is this right?"}),
+            "clear" | "merge" => json!({"range": "J1:K1"}),
+            "replace" => json!({"text": "name", "with": "title"}),
+            "fill" | "make_table" => json!({"sheet": "Sheet2", "range": "A1:B3", "axis": "rows"}),
+            "continue" => json!({"what": name, "from": "J1", "into": "J1:K1"}),
+            "delete_sheet" => json!({"sheet": "Sheet2"}),
+            "rename_sheet" => json!({"name": new}),
+            "change_sheet" => json!({"change": {"hidden": false}}),
+            "resolve_conflicts" => json!({"conflicts": [], "keep": "lost"}),
+            "add_sheet" | "print" => json!({}),
+            "filter" | "again" | "show_all" => json!({"what": name, "range": cell}),
+            "condition" => json!({"what": name, "col": "B", "condition": "filled", "everybody": true}),
+            "restore" => json!({"what": name, "header": "r0", "cols": ["c0", "c2"], "conditions": []}),
+            "freeze" => json!({"what": name, "axis": "rows", "count": 2}),
+            "outline" => on_prices(json!({"what": name, "axis": "rows", "change": "group"})),
+            "fit" => json!({"what": name, "widths": [["B", 80]]}),
+            _ => panic!("add an example of the new command `{name}`, with its intent"),
+        };
+        request["do"] = if request["what"].is_null() { name } else { "table" }.into();
+        (vec![request], Intent::Nothing)
+    }
+}
+
+/// Compares a replica that has all edits with what the users meant.
+///
+/// A user who reorders rows and then deletes one, both during another user's edit, can delete another label
+/// than the one beside the record. That must be listed as a conflict. Without that, it `is_conflict_free`.
+pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free: bool) {
+    let (view, list, conflicts) =
+        (View(document), editors[0].list, document.conflicts(&Default::default()).conflicts);
+    let mut records: BTreeMap<_, _> = initial_records().collect();
+    let mut labels: BTreeSet<_> = (2..2 + RECORDS).map(|row| format!("label{row}")).collect();
+    for (intent, _) in editors.iter().flat_map(|editor| &editor.history) {
+        match intent {
+            Intent::Nothing => {}
+            Intent::Price(name, price) => _ = records.insert(name.clone(), *price),
+            Intent::Delete(name, label) => _ = (records.remove(name), labels.remove(label)),
+        }
+    }
+    let (workbook, sheet, rows) = (document.workbook(), view.sheet(), view.record_rows());
+    let price = |row| if let Some(Cell::Number(price)) = sheet.cell_at(row, PRICE) { *price } else { 0.0 };
+    let mut found: Vec<_> = rows.iter().map(|row| (view.text(*row, NAME), price(*row))).collect();
+    found.sort_by(|one, other| one.0.cmp(&other.0));
+    let total: f64 = records.values().sum();
+    assert_eq!(found, Vec::from_iter(records), "records");
+    let beside = (0..sheet.used().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
+    let mut beside: Vec<_> = beside.collect();
+    beside.sort();
+    if is_conflict_free {
+        assert_eq!(beside, Vec::from_iter(labels), "labels beside the list");
+        assert_eq!(conflicts, [], "conflicts");
+    } else {
+        beside.extend(conflicts.into_iter().map(|conflict| conflict.lost.value));
+        assert!(labels.iter().all(|label| beside.contains(label)), "{labels:?} are not all in {beside:?}");
+    }
+
+    let covers = |range: CellRange, what: &str| {
+        let sum: f64 = (range.first_row..=range.last_row).map(price).sum();
+        assert_eq!(sum, total, "{what} is {}", range.name());
+    };
+    let summed = |formula: &str| {
+        let address = formula.split(['(', ')']).nth(1).unwrap_or_else(|| panic!("no sum: {formula:?}"));
+        covers(workbook.place(address, sheet.id()).unwrap().1, formula);
+    };
+    if list == List::Plain {
+        return summed(&view.text(sheet.used().0 - 1, PRICE));
+    }
+    (list == List::Table).then(|| summed(&view.text(0, TOTAL)));
+    covers(sheet.tables()[0].range, "the table");
+    for row in rows.into_iter().filter(|_| list == List::Table) {
+        let share = view.text(row, SHARE);
+        assert!(share.starts_with(&format!("=B{}/", row + 1)), "row {}: {share:?}", row + 1);
+        summed(&share);
+        assert_eq!(view.text(row, RUNNING), format!("=SUM(B$1:B{})", row + 1), "running total");
+    }
+    for (name, stored) in workbook.stored_names().filter(|(name, _)| name.starts_with("Prices")) {
+        covers(formula::referred(stored, workbook).unwrap().1, name);
+    }
+    sheet.charts().for_each(|(_, chart)| covers(chart.range(sheet).unwrap(), "a chart"));
+    sheet.rules().iter().for_each(|rule| covers(rule.range, "a conditional format"));
+}
+
+fn initial_records() -> impl Iterator<Item = (String, f64)> {
+    (0..RECORDS).map(|n| (format!("item{n}by{}", n % USERS), (1 + n * 3 % 7) as f64))
+}
+
+struct View<'a>(&'a SheetDocument);
+
+impl View<'_> {
+    fn sheet(&self) -> &Sheet {
+        &self.0.workbook().sheets()[0]
+    }
+
+    fn text(&self, row: usize, col: usize) -> String {
+        self.0.workbook().typed(self.sheet(), self.sheet().key_at(row, col).unwrap())
+    }
+
+    /// Returns the positions of the rows that have a record.
+    fn record_rows(&self) -> Vec<usize> {
+        (0..self.sheet().used().0).filter(|row| self.text(*row, NAME).starts_with("item")).collect()
+    }
+}

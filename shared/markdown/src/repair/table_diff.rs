@@ -1,0 +1,132 @@
+//! A table before and after a change, as one grid that has both the deleted and the inserted text.
+//!
+//! Commands insert and delete a cell with its leading pipe, and a row with its leading line break. Text that
+//! remains inside a deleted cell or row is *stranded*: the user who deleted it had not seen it.
+
+use std::iter::repeat_n;
+use std::ops::Range;
+
+use rustidocs_document::text::{Delta, VisibleText};
+
+/// What a change did to a character, a cell or a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fate {
+    Kept,
+    Deleted,
+    Inserted,
+}
+
+/// A character. `at` is its position after the change, or the position where it was deleted.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DiffChar {
+    pub(super) value: char,
+    pub(super) fate: Fate,
+    pub(super) at: usize,
+}
+
+/// Adjacent characters, at least one.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Segment<'a>(pub(super) &'a [DiffChar]);
+
+pub(super) struct Row<'a> {
+    /// The row with its leading line break.
+    pub(super) whole: Segment<'a>,
+    /// Each cell with its leading pipe.
+    pub(super) cells: Vec<Segment<'a>>,
+    /// The closing pipe, and whatever follows it.
+    pub(super) tail: Segment<'a>,
+}
+
+/// Returns the characters of the old `range`, and those that were inserted in it or at its ends. The first
+/// one is a placeholder for the line break before them.
+pub(super) fn diff(before: &VisibleText, steps: &[Delta], range: Range<usize>) -> Vec<DiffChar> {
+    let (mut chars, mut old, mut new) = (vec![DiffChar { value: '\n', fate: Fate::Kept, at: 0 }], 0, 0);
+    for step in steps.iter().chain([&Delta::Retain(before.len())]) {
+        let (fate, count) = match step {
+            Delta::Retain(count) => (Fate::Kept, *count),
+            Delta::Delete(count) => (Fate::Deleted, *count),
+            Delta::Insert(text) => {
+                let inside = text.chars().zip(new..).take_while(|_| (range.start..=range.end).contains(&old));
+                chars.extend(inside.map(|(value, at)| DiffChar { value, fate: Fate::Inserted, at }));
+                new += text.chars().count();
+                continue;
+            }
+        };
+        let (part, width) =
+            (old.max(range.start)..(old + count).min(range.end), usize::from(fate == Fate::Kept));
+        if !part.is_empty() {
+            let positions = part.clone().map(|at| new + (at - old) * width);
+            chars.extend(before.slice(part).chars().zip(positions).map(|(value, at)| DiffChar {
+                value,
+                fate,
+                at,
+            }));
+        }
+        (old, new) = (old + count, new + count * width);
+    }
+    chars
+}
+
+/// Splits characters into rows. Lines without a closing pipe are `None`.
+pub(super) fn rows(chars: &[DiffChar]) -> impl Iterator<Item = Option<Row<'_>>> {
+    chars.chunk_by(|_, next| next.value != '\n').map(|line| {
+        let is_pipe = |at: &usize| line[*at].value == '|' && line[at - 1].value != '\\';
+        let end = (1..line.len()).filter(is_pipe).rfind(|at| line[*at].fate == line[0].fate)?;
+        let pipes = Vec::from_iter((1..=end).filter(is_pipe));
+        let cells = pipes.array_windows().map(|[start, end]| Segment(&line[*start..*end])).collect();
+        Some(Row { whole: Segment(line), cells, tail: Segment(&line[end..]) })
+    })
+}
+
+impl Segment<'_> {
+    pub(super) fn fate(self) -> Fate {
+        self.0[0].fate
+    }
+
+    /// Returns its place after the change.
+    pub(super) fn range(self) -> Range<usize> {
+        let last = self.0[self.0.len() - 1];
+        self.0[0].at..last.at + usize::from(last.fate != Fate::Deleted)
+    }
+
+    pub(super) fn text(self, filter: impl Fn(&DiffChar) -> bool) -> String {
+        self.0.iter().filter(|it| filter(it)).map(|it| it.value).collect()
+    }
+
+    pub(super) fn before(self) -> String {
+        self.text(|it| it.fate != Fate::Inserted)
+    }
+
+    pub(super) fn after(self) -> String {
+        self.text(|it| it.fate != Fate::Deleted)
+    }
+
+    /// Returns true if `copy` has the text that was deleted here, with or without the stranded text.
+    pub(super) fn matches(self, copy: Segment<'_>) -> bool {
+        [self.text(|it| it.fate == Fate::Deleted), self.before()].contains(&copy.after())
+    }
+
+    /// Returns true if it was deleted from end to end, unlike a cell that only lost its pipe.
+    pub(super) fn is_deleted_whole(self) -> bool {
+        self.fate() == Fate::Deleted
+            && self.0[1..].iter().any(|it| it.fate == Fate::Deleted)
+            && self.0.iter().all(|it| it.fate != Fate::Inserted)
+            && self.0.last().is_some_and(|it| it.fate == Fate::Deleted || it.value != ' ')
+    }
+}
+
+impl Row<'_> {
+    pub(super) fn fates(&self) -> Vec<Fate> {
+        self.cells.iter().map(|cell| cell.fate()).collect()
+    }
+
+    /// Returns true if the row has `count` cells, none of which was inserted or deleted.
+    pub(super) fn keeps_cells(&self, count: usize) -> bool {
+        self.fates().into_iter().eq(repeat_n(Fate::Kept, count))
+    }
+
+    /// Returns the position of the pipe before a cell, or of the closing pipe.
+    pub(super) fn pipe(&self, cell: usize) -> usize {
+        self.cells.get(cell).unwrap_or(&self.tail).range().start
+    }
+}

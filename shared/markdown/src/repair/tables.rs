@@ -1,0 +1,417 @@
+//! Repairs a table whose rows or columns were inserted, moved or deleted during another edit.
+//!
+//! Yjs cannot move text, so a move deletes cells and inserts copies. Stranded text follows an exact copy. If
+//! there is none, its row or column comes back as its author saw it.
+
+use std::ops::{Range, RangeInclusive};
+
+use rustidocs_document::TextDocument;
+use rustidocs_document::text::{Delta, VisibleText};
+
+use super::table_diff::Fate::{Deleted, Inserted, Kept};
+use super::table_diff::{DiffChar, Row, Segment, diff, rows};
+use super::{Cause, Change, Line, TableMemory};
+use crate::tables::{NEW_CELL, cells, is_delimiter_row, is_row};
+
+/// The largest table that is repaired.
+const TABLE_CHARS_MAX: usize = 200_000;
+const COLUMNS_MAX: usize = 128;
+
+/// Starts a row for stranded text whose author may have left.
+const RESCUE_ROW: &str = "\n|";
+
+type Splices = Vec<(Range<usize>, String)>;
+
+/// Returns the repairs for all tables that `changes` touch.
+pub(super) fn plan(
+    document: &TextDocument,
+    before: &VisibleText,
+    steps: &[Delta],
+    changes: &[Change],
+    cause: Cause,
+    memory: &mut TableMemory,
+) -> Splices {
+    let (mut splices, mut done) = (Splices::new(), 0);
+    for change in changes {
+        let number = before.line_of(change.old_start).0;
+        // Stranded text can precede the first pipe.
+        let row = |number| {
+            Some(Line::of(before, number)).filter(|line| is_row(&line.text) || line.text.ends_with('|'))
+        };
+        let Some(line) = row(number).filter(|line| line.start >= done) else { continue };
+        memory.is_shared |= !matches!(cause, Cause::Undo { .. });
+        memory.is_live |= cause == Cause::Remote;
+        let has_pipe =
+            change.deleted.contains('|') || document.visible().slice(change.inserted.clone()).contains('|');
+        if has_pipe || change.old_start + change.deleted.chars().count() >= line.end {
+            let start = (0..number).rev().map_while(row).last().map_or(line.start, |first| first.start);
+            done = (number..before.lines()).map_while(row).last().map_or(line.end, |last| last.end);
+            if memory.is_shared && done - start <= TABLE_CHARS_MAX {
+                let chars = diff(before, steps, start..done);
+                let rows = Vec::from_iter(rows(&chars).flatten());
+                splices.extend(
+                    TableRepair::new(document, cause, &rows, memory, is_damaged(&Segment(&chars).after()))
+                        .map(|it| it.plan(memory))
+                        .unwrap_or_default(),
+                );
+            }
+        }
+    }
+    splices
+}
+
+/// A column that the table has after the repair.
+#[derive(Clone, Copy)]
+struct Column {
+    /// Its index in the diff.
+    index: usize,
+    /// The index of the column that it was before the change.
+    source: Option<usize>,
+}
+
+struct TableRepair<'a> {
+    document: &'a TextDocument,
+    cause: Cause,
+    rows: &'a [Row<'a>],
+    header: &'a Row<'a>,
+    /// True if this editor also rescues the text of other authors.
+    rescues_all: bool,
+    /// False if all rows are well formed now, so that none can have been stranded.
+    is_damaged: bool,
+    columns: Vec<Column>,
+    splices: Splices,
+}
+
+impl<'a> TableRepair<'a> {
+    /// Returns `None` unless the header and the delimiter row changed in step, as they do in a command.
+    fn new(
+        document: &'a TextDocument,
+        cause: Cause,
+        rows: &'a [Row<'a>],
+        memory: &TableMemory,
+        is_damaged: bool,
+    ) -> Option<Self> {
+        let [header, delimiter, ..] = rows else { return None };
+        let is_regular = !delimiter.cells.is_empty()
+            && delimiter.cells.iter().all(|cell| is_delimiter_row(&cell.text(|_| true)))
+            && delimiter.whole.fate() == Kept
+            && header.fates() == delimiter.fates()
+            && header.cells.len() <= COLUMNS_MAX
+            && is_blank(&header.tail.after())
+            && deletes_whole_parts(rows)
+            && delimiter.cells.iter().all(|cell| cell.after().contains('-') != (cell.fate() == Deleted));
+        is_regular.then_some(TableRepair {
+            document,
+            cause,
+            rows,
+            header,
+            rescues_all: matches!(cause, Cause::Undo { .. }) || !memory.is_live,
+            is_damaged,
+            columns: Vec::new(),
+            splices: Vec::new(),
+        })
+    }
+
+    fn plan(mut self, memory: &mut TableMemory) -> Splices {
+        self.match_columns();
+        self.remove_doubles();
+        if self.columns.is_empty() {
+            // Two users deleted the last two columns.
+            let pipes =
+                self.rows.iter().filter(|row| row.whole.after().trim() == "|").map(|row| row.tail.range());
+            return pipes.map(|range| (range, String::new())).collect();
+        }
+        for (index, row) in self.rows.iter().enumerate() {
+            match row.whole.fate() {
+                Deleted if self.is_deleted(row) => self.rescue_row(index, memory),
+                Kept if self.is_in_step(row) => self.rescue_cells(row),
+                Kept if self.missed_columns(row) => self.catch_up(row),
+                _ => {}
+            }
+            self.clear_tail(row);
+        }
+        self.update_deleted(memory);
+        self.splices
+    }
+
+    /// Finds the moved columns, and the deleted ones that must come back.
+    fn match_columns(&mut self) {
+        let fates = self.header.fates();
+        let in_step = Vec::from_iter(self.rows.iter().filter(|row| self.is_in_step(row)));
+        let missed = Vec::from_iter(self.rows.iter().filter(|row| self.missed_columns(row)));
+        let is_edited = |row: &Row<'_>, column: usize| !is_blank(&self.stranded(row.cells[column]));
+        let mut deleted = Vec::from_iter((0..fates.len()).filter(|index| fates[*index] == Deleted));
+        let mut columns = Vec::new();
+        for index in (0..fates.len()).filter(|index| fates[*index] != Deleted) {
+            let is_source = |source: &mut usize| {
+                let matches = |row: &Row<'_>| row.cells[*source].matches(row.cells[index]);
+                let is_named = !is_blank(&self.header.cells[index].after()) && matches(self.header);
+                in_step.iter().all(|row| matches(row) || is_named && !is_edited(row, *source))
+            };
+            let source =
+                if fates[index] == Kept { Some(index) } else { deleted.extract_if(.., is_source).next() };
+            columns.push(Column { index, source });
+        }
+        deleted.retain(|index| {
+            in_step.iter().any(|row| is_edited(row, *index))
+                || self.rows.iter().any(|row| self.is_deleted(row) && is_edited(row, self.old_index(*index)))
+                || missed.iter().any(|row| !is_blank(&row.cells[self.old_index(*index)].after()))
+        });
+        columns.extend(deleted.into_iter().map(|index| Column { index, source: Some(index) }));
+        columns.sort_by_key(|column| column.index);
+        self.columns = columns;
+    }
+
+    /// Takes a row's stranded text out of deleted columns.
+    fn rescue_cells(&mut self, row: &Row<'_>) {
+        for (index, cell) in row.cells.iter().copied().enumerate().filter(|(_, cell)| cell.is_deleted_whole())
+        {
+            match self.columns.iter().find(|column| column.source == Some(index)) {
+                Some(column) if column.index == index => self.insert(cell.range().end, self.own_text(cell)),
+                Some(column) => self.carry(cell, row.cells[column.index]),
+                None => {}
+            }
+            self.remove_stranded(cell);
+        }
+    }
+
+    /// Applies the changes of the columns to a row that their author had not seen.
+    fn catch_up(&mut self, row: &Row<'_>) {
+        for (index, fate) in self.header.fates().into_iter().enumerate() {
+            let cell = |index| row.cells[self.old_index(index)];
+            match self.columns.iter().find(|column| column.index == index) {
+                Some(column) if fate == Inserted => {
+                    let text = column.source.map_or(NEW_CELL.into(), |source| cell(source).after());
+                    self.insert(row.pipe(self.old_index(index)), text);
+                }
+                None if fate == Deleted => self.delete(cell(index).range()),
+                _ => {}
+            }
+        }
+    }
+
+    /// Takes stranded text out of a deleted row.
+    fn rescue_row(&mut self, index: usize, memory: &mut TableMemory) {
+        let row = &self.rows[index];
+        let cells = Vec::from_iter(self.columns.iter().map(|it| Some(row.cells[self.old_index(it.source?)])));
+        let texts =
+            String::from_iter(cells.iter().map(|cell| cell.map_or(NEW_CELL.into(), |it| self.own_text(it))));
+        // Further cells are text that was stranded behind this row.
+        let tail =
+            if row.cells.len() == self.old_index(usize::MAX) { self.own_text(row.tail) } else { "|".into() };
+        let whole = format!("{}{texts}{tail}", row.whole.before().split('|').next().unwrap_or_default());
+        let copies = || self.rows.iter().filter(|row| row.whole.fate() == Inserted);
+        let is_undone_move = |other: &usize| {
+            matches!(self.cause, Cause::Undo { .. })
+                && self.rows.iter().filter(|row| row.whole.fate() != Kept).count() == 2
+                && other.abs_diff(index) > 1
+                && memory
+                    .within(self.document, self.extent())
+                    .any(|it| it.original == self.rows[*other].whole.after())
+        };
+        if copies().any(|copy| copy.whole.after() == whole) {
+            // Nothing was stranded, or the user who undid has repaired it.
+        } else if let Some(other) =
+            self.rows.iter().position(|it| it.whole.fate() == Inserted).filter(is_undone_move)
+        {
+            // Undo has restored the row as it was before the move.
+            self.splices.push((self.rows[other].whole.range(), whole));
+        } else if !is_blank(&self.stranded(row.whole))
+            && !copies().any(|copy| self.merge_row(&cells, &whole, copy))
+        {
+            self.insert(row.whole.range().end, whole);
+        }
+        self.remove_stranded(row.whole);
+    }
+
+    /// Adds a deleted row's stranded text to `copy`. Returns false if that is another row, or differs.
+    fn merge_row(&mut self, cells: &[Option<Segment<'_>>], whole: &str, copy: &Row<'_>) -> bool {
+        let (mut others, mut pairs, mut next) = (copy.cells.clone(), Vec::new(), 0);
+        let (old, added): (Vec<Segment<'_>>, Vec<_>) =
+            cells.iter().flatten().partition(|it| it.fate() == Deleted);
+        for cell in old {
+            let Some(index) = (next..others.len()).find(|it| cell.matches(others[*it])) else { return false };
+            pairs.push((cell, others.remove(index)));
+            next = index;
+        }
+        // The author of the copy adds the cells of new and moved columns, but not what was typed in them.
+        let is_known = |text: String| is_blank(&text) || others.iter().any(|other| other.after() == text);
+        if added.into_iter().map(|cell| self.stranded(cell)).all(is_known) {
+            pairs.into_iter().for_each(|(cell, copy)| self.carry(cell, copy));
+        } else if others.iter().all(|other| is_blank(&other.after())) {
+            self.splices.push((copy.whole.range(), whole.to_owned()));
+        } else {
+            return false;
+        }
+        true
+    }
+
+    /// Keeps the rows that this user has deleted in step with the columns, and corrects one that comes back.
+    fn update_deleted(&mut self, memory: &mut TableMemory) {
+        let mut deleted = memory.within(self.document, self.extent());
+        if !matches!(self.cause, Cause::Undo { .. }) {
+            let sources = self.columns.iter().map(|column| Some(self.old_index(column.source?)));
+            deleted.for_each(|row| row.rearrange(self.old_index(usize::MAX), sources.clone()));
+        } else if let [restored] =
+            Vec::from_iter(self.rows.iter().map(|it| it.whole).filter(|it| it.fate() != Kept))[..]
+            && let Some(row) = deleted.find(|row| row.original == restored.after())
+            && row.current != row.original
+        {
+            self.splices.push((restored.range(), row.current.clone()));
+        }
+    }
+
+    /// Handles text that belongs to a row which was deleted earlier. It arrives after a closing pipe, where
+    /// it would be hidden or break the table.
+    fn clear_tail(&mut self, row: &Row<'_>) {
+        let Range { start, end } = row.tail.range();
+        let is_stranded = self.cause != Cause::Remote && self.is_in_step(row) && self.has_stranded_tail(row);
+        match self.cause {
+            Cause::Undo { .. } if is_stranded => self.delete(start + 1..end),
+            Cause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
+            // Its author has taken it to the right place after all.
+            Cause::Remote
+                if row.whole.after() == RESCUE_ROW && row.tail.0.len() > 1 && self.is_own(start) =>
+            {
+                self.delete(row.whole.range())
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the second copy of a row or column that two users have moved.
+    fn remove_doubles(&mut self) {
+        let (rows, document) = (self.rows, self.document);
+        let is_double = |first: Segment<'_>, second: Segment<'_>| {
+            [first.fate(), second.fate()].contains(&Inserted)
+                && first.after() == second.after()
+                && !is_blank(&first.after())
+                && document.collision(second.range().start).is_some()
+        };
+        for [_, second] in rows.array_windows().filter(|[first, second]| is_double(first.whole, second.whole))
+        {
+            self.delete(second.whole.range());
+        }
+        let in_step = Vec::from_iter(rows.iter().filter(|row| self.is_in_step(row)));
+        for index in 1..self.header.cells.len() {
+            let mut pairs = in_step.iter().map(|row| (row.cells[index - 1], row.cells[index]));
+            if pairs.clone().all(|(first, second)| first.after() == second.after())
+                && pairs.any(|(first, second)| !is_delimiter_row(&first.after()) && is_double(first, second))
+            {
+                in_step.iter().for_each(|row| self.delete(row.cells[index].range()));
+                self.columns.retain(|it| it.source.is_some() || !(index - 1..=index).contains(&it.index));
+            }
+        }
+    }
+
+    /// Inserts a cell's stranded text into its copy.
+    fn carry(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
+        let mut at = copy.range().start;
+        if cell.matches(copy) && cell.before() != copy.after() {
+            for run in cell.0.chunk_by(|one, other| one.fate == other.fate).map(Segment) {
+                at += if run.fate() == Deleted { run.0.len() } else { 0 };
+                self.insert(at, self.stranded(run));
+            }
+        }
+    }
+
+    fn remove_stranded(&mut self, segment: Segment<'_>) {
+        let stranded = Vec::from_iter(segment.0.iter().filter(|it| self.is_stranded(it)).map(|it| it.at));
+        stranded
+            .chunk_by(|one, next| one + 1 == *next)
+            .for_each(|run| self.delete(run[0]..run[0] + run.len()));
+    }
+
+    fn stranded(&self, segment: Segment<'_>) -> String {
+        segment.text(|it| self.is_stranded(it))
+    }
+
+    /// Returns a deleted cell without the text that other editors have to rescue.
+    fn own_text(&self, cell: Segment<'_>) -> String {
+        format!("|{}", Segment(&cell.0[1..]).text(|it| it.fate == Deleted || self.is_stranded(it)))
+    }
+
+    /// Returns true if a character in a deleted cell is this editor's to rescue.
+    fn is_stranded(&self, character: &DiffChar) -> bool {
+        character.fate == Kept && (self.rescues_all || self.is_own(character.at))
+    }
+
+    /// Returns true if a row has the same changes of columns as the header.
+    fn is_in_step(&self, row: &Row<'_>) -> bool {
+        row.whole.fate() == Kept && row.fates() == self.header.fates()
+    }
+
+    fn is_deleted(&self, row: &Row<'_>) -> bool {
+        row.whole.is_deleted_whole()
+            && row.cells.len() >= self.old_index(usize::MAX)
+            && (self.is_damaged || row.whole.after().is_empty())
+    }
+
+    /// Returns true if a row lacks the changes of columns, and this editor has to make them.
+    fn missed_columns(&self, row: &Row<'_>) -> bool {
+        !self.is_in_step(row)
+            && row.keeps_cells(self.old_index(usize::MAX))
+            && self.is_stranded(&row.tail.0[0])
+            && (row.tail.before().starts_with(&row.tail.after()) || self.has_stranded_tail(row))
+    }
+
+    /// Converts the index of a column in the diff to its index before the change.
+    fn old_index(&self, index: usize) -> usize {
+        self.header.cells.iter().take(index).filter(|cell| cell.fate() != Inserted).count()
+    }
+
+    fn extent(&self) -> RangeInclusive<usize> {
+        self.header.pipe(0)..=self.rows.last().map_or(0, |row| row.whole.range().end)
+    }
+
+    /// Returns true if text has arrived after a row's closing pipe that was typed into a deleted row.
+    fn has_stranded_tail(&self, row: &Row<'_>) -> bool {
+        self.is_damaged
+            && row.tail.before() == "|"
+            && row.tail.after().trim() != "|"
+            && self.document.follows_deleted(row.tail.range().start + 1)
+    }
+
+    fn is_own(&self, at: usize) -> bool {
+        self.document.author(at) == Some(self.document.document().client())
+    }
+
+    fn insert(&mut self, at: usize, text: String) {
+        self.splices.extend((!text.is_empty()).then_some((at..at, text)));
+    }
+
+    fn delete(&mut self, range: Range<usize>) {
+        self.splices.push((range, String::new()));
+    }
+}
+
+/// Returns false if a deletion starts or ends inside a cell or a row, as it can in the diff of a script.
+fn deletes_whole_parts(rows: &[Row<'_>]) -> bool {
+    let fates = rows[0].fates();
+    let is_clean = |[left, right]: &[Segment<'_>; 2]| {
+        left.fate() != Kept || right.fate() != Deleted || left.0.last().is_some_and(|it| it.fate != Deleted)
+    };
+    let is_in_step = |row: &&Row<'_>| row.whole.fate() == Kept && row.fates() == fates;
+    rows.iter().filter(is_in_step).all(|row| {
+        row.cells.array_windows().all(is_clean)
+            && row.cells.iter().all(|cell| cell.fate() != Deleted || cell.is_deleted_whole())
+    }) && rows.array_windows().all(|[above, row]| {
+        row.whole.fate() != Deleted
+            || above.whole.fate() != Kept
+            || above.fates() == fates
+            || above.keeps_cells(fates.iter().filter(|it| **it != Inserted).count())
+    })
+}
+
+fn is_damaged(table: &str) -> bool {
+    let mut widths = table
+        .trim_start()
+        .lines()
+        .take_while(|line| !line.is_empty())
+        .map(|line| cells(line, 0..line.len()).len());
+    widths.next().is_some_and(|header| widths.any(|width| width != header))
+}
+
+fn is_blank(text: &str) -> bool {
+    text.chars().all(|it| "\n| ".contains(it))
+}

@@ -1,0 +1,45 @@
+//! Keeps the ranges of a formula whole if rows or columns move before it is written.
+
+use std::sync::Arc;
+
+use super::convert::replace_references;
+use super::stored::{StoredCorner, StoredPart, StoredReference};
+use crate::grid::anchor::SLOT;
+use crate::grid::move_log::MoveLog;
+use crate::{Dimension, Workbook};
+
+/// The moves of rows and columns that were in effect when a formula was typed.
+#[derive(Debug)]
+pub struct KnownMoves(Vec<Arc<MoveLog>>);
+
+impl KnownMoves {
+    /// Returns those of a workbook or of its layout.
+    pub fn of(workbook: &Workbook) -> KnownMoves {
+        KnownMoves(
+            workbook.sheets().iter().flat_map(|it| [&it.rows.moves, &it.cols.moves]).cloned().collect(),
+        )
+    }
+
+    /// Gives the ranges of a newly stored formula the ends that later moves call for. `None` if it has none.
+    pub fn follow_others(&self, stored: &str, workbook: &Workbook, home: &str) -> Option<String> {
+        let was_in_effect = |key: &str| self.0.iter().any(|log| log.get(key).is_some_and(|it| !it.is_undone));
+        let follow = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| {
+            let old = [lines.line(one?.id)?, lines.line(other?.id)?];
+            let new = lines.follow_moves(old, |key, moved| was_in_effect(key) == moved.is_undone);
+            let prefix = if new[0] == new[1] { SLOT.to_string() } else { String::new() };
+            (new != old).then(|| new.map(|slot| prefix.clone() + &lines.id(slot)))
+        };
+        replace_references(stored, |reference| {
+            let (sheet, first, last) =
+                (workbook.sheet(reference.sheet.unwrap_or(home))?, reference.first, reference.last?);
+            let ids = [follow(&sheet.rows, first.row, last.row), follow(&sheet.cols, first.col, last.col)];
+            let [first, last] = [(first, 0), (last, 1)].map(|(corner, end)| {
+                let [row, col] = [(corner.row, &ids[0]), (corner.col, &ids[1])].map(|(part, ids)| {
+                    part.map(|part| StoredPart { id: ids.as_ref().map_or(part.id, |ids| &ids[end]), ..part })
+                });
+                StoredCorner { row, col }
+            });
+            Some(StoredReference { first, last: Some(last), ..*reference }.to_text())
+        })
+    }
+}

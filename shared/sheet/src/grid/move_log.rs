@@ -1,0 +1,117 @@
+//! The recent moves of rows or columns, from which every replica can tell that a range was torn. See
+//! `docs/decisions/torn-ranges.md`.
+//!
+//! A move is a JSON string among the attributes of its axis, with the key `<client>-<clock>/m`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use shared::limits::MOVE_LOG_ENTRIES_MAX;
+
+use super::dimension::{Dimension, DimensionKey};
+
+/// Suffix of the key of a move.
+pub(crate) const MOVE: &str = "/m";
+
+/// The number of inserted lines that are examined at each place.
+const INSERTED_MAX: usize = 16;
+
+/// Moves by key.
+pub(crate) type MoveLog = BTreeMap<String, Arc<Move>>;
+
+/// A move of adjacent slots. `Slot` is an id in the document, and a key in memory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Move<Slot: Ord = DimensionKey> {
+    /// Lamport timestamp. The oldest moves are forgotten first.
+    pub(crate) time: u32,
+    pub(crate) author: String,
+    pub(crate) slots: BTreeSet<Slot>,
+    /// The first and the last of them.
+    pub(crate) ends: [Slot; 2],
+    /// The neighbours before the move. The first line of a sheet has none before it.
+    pub(crate) from: (Option<Slot>, Slot),
+    /// The neighbours after the move.
+    pub(crate) to: (Option<Slot>, Slot),
+    /// True if a line that is added at the old place may belong with the moved ones, or with their range.
+    pub(crate) strands: bool,
+    /// True after an undo, which also swaps `from` and `to`.
+    pub(crate) is_undone: bool,
+}
+
+impl<Slot: Ord> Move<Slot> {
+    /// Converts between ids and keys.
+    pub(crate) fn map<To: Ord>(self, mut convert: impl FnMut(Slot) -> To) -> Move<To> {
+        let Move { time, author, slots, ends, from, to, strands, is_undone } = self;
+        let [from, to] = [from, to].map(|(before, after)| (before.map(&mut convert), convert(after)));
+        Move {
+            time,
+            author,
+            ends: ends.map(&mut convert),
+            slots: slots.into_iter().map(convert).collect(),
+            from,
+            to,
+            strands,
+            is_undone,
+        }
+    }
+}
+
+impl Move {
+    /// Returns the ends that the mover would have given to a range from before the move, or `None` if it
+    /// needs no new ones.
+    pub(crate) fn reanchor(
+        &self,
+        lines: &Dimension,
+        [one, other]: [DimensionKey; 2],
+    ) -> Option<[DimensionKey; 2]> {
+        let is_moved = [self.slots.contains(&one), self.slots.contains(&other)];
+        let is_neighbour = |slot| self.to.0 == Some(slot) || self.to.1 == slot;
+        let rows = &lines.arrangement().rows;
+        let precedes = |one, other| lines.comes_before(rows.row(one), rows.row(other));
+        let (fixed, moved) = if is_moved[0] { (other, one) } else { (one, other) };
+        let [first, last] = match is_moved {
+            [true, true] => return None,
+            [false, false] if !is_neighbour(one) && !is_neighbour(other) => return None,
+            [false, false] => Some(if precedes(one, other) { [one, other] } else { [other, one] })
+                .filter(|[first, last]| precedes(*first, self.from.1) && !precedes(*last, self.from.1))?,
+            _ if precedes(fixed, self.from.1) => [fixed, self.from.0?],
+            _ => [self.from.1, fixed],
+        };
+        // Lines that move to an edge of their range stay in it, if all of them were in it.
+        let stays = is_moved == [false; 2] || moved == self.ends[usize::from(precedes(fixed, self.from.1))];
+        let first = if stays && first == self.to.1 { self.ends[0] } else { first };
+        let last = if stays && Some(last) == self.to.0 { self.ends[1] } else { last };
+        Some([first, last]).filter(|ends| *ends != [one, other] && *ends != [other, one])
+    }
+
+    /// Returns the slots that were added to a list at the old or the new place.
+    pub(crate) fn added_slots(&self, lines: &Dimension) -> Vec<DimensionKey> {
+        let inserted = |(before, after): (Option<DimensionKey>, DimensionKey)| {
+            lines.inserted_before(after).take_while(move |slot| Some(*slot) != before).take(INSERTED_MAX)
+        };
+        let is_marked = |slot: &_| lines.growth_marks.values().any(|marks| marks.contains_key(slot));
+        let left_behind = inserted(self.from).chain(Some(self.from.1).filter(is_marked));
+        // A range that grows to one of these takes in the moved lines too.
+        let beyond = inserted((Some(self.ends[1]), self.to.1)).chain([self.to.1]).filter(is_marked);
+        left_behind.filter(|_| self.strands).chain(beyond.filter(|_| !self.is_undone)).collect()
+    }
+}
+
+impl Dimension {
+    /// Returns the logged moves. Concurrent users can exceed the limit of the log, but not by this much.
+    pub(crate) fn logged_moves(&self) -> impl Iterator<Item = (&String, &Arc<Move>)> {
+        self.moves.iter().take(4 * MOVE_LOG_ENTRIES_MAX)
+    }
+
+    /// Returns the ends of a range after all moves that it `has_missed`.
+    pub(crate) fn follow_moves(
+        &self,
+        ends: [DimensionKey; 2],
+        has_missed: impl Fn(&str, &Move) -> bool,
+    ) -> [DimensionKey; 2] {
+        let mut missed = Vec::from_iter(self.logged_moves().filter(|(key, moved)| has_missed(key, moved)));
+        missed.sort_by_key(|(_, moved)| moved.time);
+        missed.iter().fold(ends, |ends, (_, moved)| moved.reanchor(self, ends).unwrap_or(ends))
+    }
+}

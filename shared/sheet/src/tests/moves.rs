@@ -1,0 +1,166 @@
+//! Tests conflicts between moves and the ranges that their authors did not know.
+
+use shared::limits::MOVE_LOG_ENTRIES_MAX;
+
+use super::sorts::{column, users_with};
+use super::*;
+use crate::conflict::ConflictSide;
+
+const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
+
+/// Synchronizes the users, and returns the conflicts that they and a newcomer all see.
+fn conflicts(all: &mut [SheetDocument]) -> Vec<String> {
+    sync_all(all);
+    let newcomer = SheetDocument::load(9, &all[0].document().snapshot().unwrap()).unwrap();
+    let listed = newcomer.conflicts(&Locale::default());
+    all.iter().for_each(|user| assert_eq!(user.conflicts(&Locale::default()), listed));
+    let describe = |it: conflict::Conflict| [it.cell.unwrap(), it.current.value, it.lost.value].join(" ");
+    listed.conflicts.into_iter().map(describe).collect()
+}
+
+fn resolve(user: &mut SheetDocument, keep: ConflictSide) {
+    let ids = user.conflicts(&Locale::default()).conflicts.into_iter().map(|it| it.id);
+    user.resolve_conflicts(&Vec::from_iter(ids), keep).unwrap();
+}
+
+/// Returns all moves of up to two lines among the first six, as position, count and destination.
+fn all_moves() -> impl Iterator<Item = (usize, usize, usize)> {
+    let moves = (0..5).flat_map(|at| (1..3).flat_map(move |count| (0..7).map(move |to| (at, count, to))));
+    moves.filter(|(at, count, to)| !(*at..=at + count).contains(to))
+}
+
+fn total(user: &SheetDocument) -> String {
+    typed(user, range(9, 9, 9, 9)).concat()
+}
+
+#[test]
+fn a_range_that_the_mover_did_not_know_is_right_or_can_be_restored() {
+    for (axis, (from, count, to)) in AXES.into_iter().flat_map(|axis| all_moves().map(move |it| (axis, it))) {
+        let (mut all, mut alone) = (people(2), SheetDocument::new(1).unwrap());
+        for user in [&mut all[0], &mut alone] {
+            user.type_into(FIRST_SHEET, at(9, 9), "=SUM(B2:E5)").unwrap();
+        }
+        for user in [&mut all[1], &mut alone] {
+            user.move_dimension(FIRST_SHEET, axis, from, count, to).unwrap();
+        }
+        let case = format!("{axis:?} {from} {count} {to}");
+        assert_eq!(conflicts(&mut all).is_empty(), total(&all[0]) == total(&alone), "{case}");
+        resolve(&mut all[1], ConflictSide::Lost);
+        assert_eq!((conflicts(&mut all), total(&all[0])), (vec![], total(&alone)), "{case}");
+    }
+}
+
+#[test]
+fn a_torn_range_stays_listed_until_it_is_resolved() {
+    let mut all = users_with("1\n2\n3");
+    all[0].move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 1).unwrap();
+    all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
+    all[1].name_formula("amounts", "=Sheet1!A1:A3").unwrap();
+    for keep in [ConflictSide::Lost, ConflictSide::Current] {
+        assert_eq!(conflicts(&mut all), ["A4 A1:A2 A1:A3"]);
+        resolve(&mut all[0], keep);
+        assert_eq!(conflicts(&mut all), [""; 0]);
+        all[0].undo().unwrap();
+    }
+    sync_all(&mut all);
+    all[1].clear(FIRST_SHEET, range(3, 0, 3, 0)).unwrap();
+    (0..=MOVE_LOG_ENTRIES_MAX)
+        .for_each(|_| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, 8, 1, 7).unwrap());
+    assert_eq!(conflicts(&mut all), ["A1 A1:A2 A1:A3"], "the name is still torn");
+    assert_eq!(all[1].workbook().sheets()[0].rows.moves.len(), MOVE_LOG_ENTRIES_MAX + 1);
+}
+
+#[test]
+fn a_range_that_is_written_after_a_move_conflicts_only_with_its_undo() {
+    let mut all = users_with("1\n2\n3");
+    all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
+    sync_all(&mut all);
+    all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
+    assert_eq!(conflicts(&mut all), [""; 0]);
+    all[0].undo().unwrap();
+    assert_eq!(conflicts(&mut all), ["A4 A1:A2 A1:A3"]);
+    all[0].redo().unwrap();
+    assert_eq!((conflicts(&mut all), column(&mut all, 0)), (vec![], "2,3,1,=SUM(A1:A3)".into()));
+}
+
+#[test]
+fn two_moves_never_silently_drop_or_add_a_column_that_neither_moved() {
+    let pairs = all_moves().flat_map(|one| all_moves().map(move |other| [one, other]));
+    for moves in pairs.step_by(rustidocs_runtime::testing::cases(13, 1)) {
+        let mut all = users_with("0\t1\t2\t3\t4\t5\t6");
+        all[0].type_into(FIRST_SHEET, at(9, 9), "=SUM(B1:E1)").unwrap();
+        sync_all(&mut all);
+        for (user, (from, count, to)) in all.iter_mut().zip(moves) {
+            user.move_dimension(FIRST_SHEET, Axis::Col, from, count, to).unwrap();
+        }
+        if conflicts(&mut all).is_empty() {
+            let summed =
+                all[0].workbook().place(total(&all[0])[5..].trim_end_matches(')'), FIRST_SHEET).unwrap().1;
+            for col in
+                (0..7).filter(|col| moves.iter().all(|(at, count, _)| !(*at..at + count).contains(col)))
+            {
+                let is_summed = typed(&all[0], summed).contains(&col.to_string());
+                assert_eq!(is_summed, (1..5).contains(&col), "column {col} after {moves:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_row_that_is_added_to_a_moving_table_is_listed() {
+    for (row, is_inserted) in [(2, true), (3, true), (3, false)] {
+        let mut all = users_with("price\n1\n2");
+        all[0].make_table(FIRST_SHEET, range(0, 0, 2, 0)).unwrap();
+        sync_all(&mut all);
+        all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 3, 8).unwrap();
+        let rows = action::DimensionRange { axis: Axis::Row, at: row, count: is_inserted.into() };
+        all[1].add_rows(FIRST_SHEET, rows, &[(at(row, 0), "3")], Vec::new()).unwrap();
+        assert_eq!(conflicts(&mut all), ["A1  "], "{row} {is_inserted}");
+    }
+}
+
+#[test]
+fn a_single_user_who_moves_edits_and_undoes_sees_no_conflicts() {
+    let moves = Vec::from_iter(all_moves());
+    for seed in 0..rustidocs_runtime::testing::cases(40, 2_000) {
+        let (mut all, mut random) = (people(1), rustidocs_runtime::rng::Rng::from_seed(seed));
+        let (axis, mut steps) = (AXES[seed as usize % 2], Vec::new());
+        for _ in 0..16 {
+            let (step, (from, count, to)) =
+                (random.below(10), moves[random.below(moves.len() as u64) as usize]);
+            let sum = format!("=SUM({})", CellRange::between(at(from, from), at(to, to)).name());
+            match step {
+                0..3 => all[0].move_dimension(FIRST_SHEET, axis, from, count, to).unwrap(),
+                3..5 => all[0].type_into(FIRST_SHEET, at(19 + count, 20), &sum).unwrap(),
+                5..8 => all[0].undo().unwrap(),
+                8 => all[0].redo().unwrap(),
+                _ if count == 1 => all[0].insert_dimension(FIRST_SHEET, axis, to, 1).unwrap(),
+                _ => all[0].delete_dimension(FIRST_SHEET, axis, to, 1).unwrap(),
+            };
+            steps.push((step, from, count, to));
+            assert_eq!(conflicts(&mut all), [""; 0], "seed {seed}: {steps:?}");
+        }
+    }
+}
+
+#[test]
+fn moving_a_row_keeps_moving_sums_and_the_closing_balance() {
+    let mut all = users_with("1\t=B6\n2\n3\t=A1+A2+A3\n4\t=A2+A3+A4\n5\t=A3+A4+A5\n6\t=A4+A5+A6");
+    let before = typed(&all[0], range(0, 1, 5, 1));
+    for (from, to) in [(4, 3), (5, 2)] {
+        all[0].move_dimension(FIRST_SHEET, Axis::Row, from, 1, to).unwrap();
+        assert_eq!(typed(&all[0], range(0, 1, 5, 1)), before);
+    }
+}
+
+#[test]
+fn a_row_that_is_moved_step_by_step_is_one_conflict() {
+    for keep in [ConflictSide::Lost, ConflictSide::Current] {
+        let mut all = users_with("1\n2\n3\n4");
+        (0..2).for_each(|row| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, row, 1, row + 2).unwrap());
+        all[1].type_into(FIRST_SHEET, at(4, 0), "=SUM(A1:A4)").unwrap();
+        assert_eq!(conflicts(&mut all), ["A5 A3:A4 A1:A4"]);
+        resolve(&mut all[0], keep);
+        assert_eq!(conflicts(&mut all), [""; 0]);
+    }
+}
