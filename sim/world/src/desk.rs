@@ -40,11 +40,7 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
 /// Opens the document, and types until the load ends. Then it only reads, until the run ends.
 async fn sit(world: &World, desk: &Desk, number: usize) -> Result<(), String> {
     let name = &desk.computer.name;
-    let service = &world.services[number % world.services.len()].name;
-    let server =
-        format!("ws://{service}:{SERVICE_PORT}").parse::<Server>().map_err(|error| error.to_string())?;
-    let settings = Settings { server, person: Person::new(name, None), state: PathBuf::from("/state") };
-    let mut session = Session::start(settings, || {}).map_err(|error| error.to_string())?;
+    let mut session = start_session(world, name, number)?;
     let handle = session.open(world.document.clone(), Kind::Text, true).map_err(|error| error.to_string())?;
     let author = world.authors.borrow_mut().arrive();
     trace::line(name, format_args!("opens the document as author {author}"));
@@ -88,6 +84,15 @@ async fn sit(world: &World, desk: &Desk, number: usize) -> Result<(), String> {
         }
         *desk.shown.borrow_mut() = page.replica.text().to_string();
     }
+}
+
+/// Starts a desktop session. Users take turns at the services by their `number`.
+pub(crate) fn start_session(world: &World, name: &str, number: usize) -> Result<Session, String> {
+    let service = &world.services[number % world.services.len()].name;
+    let server =
+        format!("ws://{service}:{SERVICE_PORT}").parse::<Server>().map_err(|error| error.to_string())?;
+    let settings = Settings { server, person: Person::new(name, None), state: PathBuf::from("/state") };
+    Session::start(settings, || {}).map_err(|error| error.to_string())
 }
 
 struct Page {

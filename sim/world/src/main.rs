@@ -22,6 +22,7 @@
 //! - [`job`]: their Lua script. [`globals`]: a client that adds users and functions.
 //! - [`service`]: the document service. [`desk`]: a person at a window. [`authors`]: the words that people
 //!   type. [`script`]: a program that edits their text with `SET`.
+//! - [`spreadsheet`]: users who edit a table, and the check of what they meant.
 //! - [`invariants`]: rules that must hold, each in its own file.
 //! - [`trace`]: the record of a run. [`meta`]: compares two runs of one seed.
 
@@ -45,6 +46,7 @@ mod router;
 mod run;
 mod script;
 mod service;
+mod spreadsheet;
 mod trace;
 mod world;
 

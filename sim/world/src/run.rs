@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
+use rustidocs_runtime::sim::Host;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 use turmoil::{Builder, Sim};
@@ -16,7 +17,7 @@ use crate::plan::{LOAD_MS, Plan};
 use crate::readers::{READERS, Reader};
 use crate::script::Script;
 use crate::world::{NODES, Stage, World};
-use crate::{desk, form, globals, invariants, machine, moving, service, trace};
+use crate::{desk, form, globals, invariants, machine, moving, service, spreadsheet, trace};
 
 /// The wall clock at the start of a run, Unix seconds.
 const EPOCH_S: u64 = 1_700_000_000;
@@ -45,7 +46,8 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     };
     watch_panics();
     let began = std::time::Instant::now();
-    if let Err(why) = simulate(&world) {
+    let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| simulate(&world)));
+    if let Err(why) = outcome.unwrap_or_else(|_| Err("a check panicked".into())) {
         world.fault(why);
     }
     let (took, simulated) = (began.elapsed(), trace::now());
@@ -109,39 +111,16 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
         .tcp_capacity(1024)
         .enable_random_order()
         .build();
-    for (number, machine) in world.machines.iter().enumerate() {
-        let world = Rc::clone(world);
-        machine.host.set_name(&machine.name);
-        sim.host(machine.name.as_str(), move || {
-            let world = Rc::clone(&world);
-            async move {
-                machine::run(world, number).await;
-                Ok(())
-            }
-        });
-    }
-    for (number, computer) in world.services.iter().enumerate() {
-        let world = Rc::clone(world);
-        computer.host.set_name(&computer.name);
-        sim.host(computer.name.as_str(), move || {
-            let world = Rc::clone(&world);
-            async move {
-                service::run(world, number).await;
-                Ok(())
-            }
-        });
-    }
-    for (number, desk) in world.desks.iter().enumerate() {
-        let world = Rc::clone(world);
-        desk.computer.host.set_name(&desk.computer.name);
-        sim.host(desk.computer.name.as_str(), move || {
-            let world = Rc::clone(&world);
-            async move {
-                desk::run(world, number).await;
-                Ok(())
-            }
-        });
-    }
+    add_hosts(&mut sim, world, world.machines.iter().map(|it| (&it.name, &it.host)), machine::run);
+    add_hosts(&mut sim, world, world.services.iter().map(|it| (&it.name, &it.host)), service::run);
+    add_hosts(
+        &mut sim,
+        world,
+        world.desks.iter().map(|it| (&it.computer.name, &it.computer.host)),
+        desk::run,
+    );
+    let users = world.sheet_users.iter().map(|it| (&it.computer.name, &it.computer.host));
+    add_hosts(&mut sim, world, users, spreadsheet::run);
     for number in 0..CLIENTS {
         let client = Client::new(Rc::clone(world), number);
         sim.client(format!("c{number}"), async move {
@@ -159,6 +138,26 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
     let whole = Rc::clone(world);
     sim.client("admin", async move { administrate(whole).await.map_err(Into::into) });
     drive(world, &mut sim)
+}
+
+/// Adds named machines. Each calls `boot` with its number whenever it starts.
+fn add_hosts<'a, F: Future<Output = ()> + 'static>(
+    sim: &mut Sim<'_>,
+    world: &Rc<World>,
+    hosts: impl Iterator<Item = (&'a String, &'a Host)>,
+    boot: fn(Rc<World>, usize) -> F,
+) {
+    for (number, (name, host)) in hosts.enumerate() {
+        let world = Rc::clone(world);
+        host.set_name(name);
+        sim.host(name.as_str(), move || {
+            let world = Rc::clone(&world);
+            async move {
+                boot(world, number).await;
+                Ok(())
+            }
+        });
+    }
 }
 
 /// Runs several clients on one computer.
@@ -222,6 +221,7 @@ async fn administrate(world: Rc<World>) -> Result<(), String> {
     if invariants::lag::check(&world).await && invariants::equal::check(&world).await.is_some() {
         invariants::equal::check_set(&world).await;
     }
+    spreadsheet::check(&world).await.map_err(|error| error.to_string())?;
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.
     form::heal(&world, HEALING).await?;

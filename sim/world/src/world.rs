@@ -15,6 +15,7 @@ use crate::invariants::epochs::Epochs;
 use crate::invariants::one_writer::Writers;
 use crate::oracle::Oracle;
 use crate::plan::{Fault, Plan};
+use crate::spreadsheet::{self, SheetUser};
 use crate::trace;
 
 /// Number of nodes. The first half of them are the first primaries.
@@ -110,6 +111,7 @@ pub(crate) struct World {
     pub(crate) machines: Vec<Machine>,
     pub(crate) services: Vec<Computer>,
     pub(crate) desks: Vec<Desk>,
+    pub(crate) sheet_users: Vec<SheetUser>,
     /// The document that people edit.
     pub(crate) document: DocumentId,
     /// The current round. After all repairs, people type one word in each round. Before that, it is 0.
@@ -150,6 +152,7 @@ impl World {
             stage: Cell::new(Stage::Forming),
             machines: (0..NODES).map(machine).collect(),
             services: (0..SERVICES).map(|number| computer('s', number)).collect(),
+            sheet_users: spreadsheet::users(seed, |number| computer('u', number)),
             desks: (0..DESKS)
                 .map(|number| Desk { computer: computer('d', number), ..Desk::default() })
                 .collect(),

@@ -1,0 +1,113 @@
+//! Three users who sort, move, add and delete the rows of one table while machines fail. The editor's intent
+//! oracle then checks the result.
+
+use std::cell::{Cell, RefCell};
+use std::error::Error;
+use std::rc::Rc;
+use std::time::Duration;
+
+use desktop_client::session::status::Connection;
+use doc_service::room::save::load;
+use rustidocs_document::Kind;
+use rustidocs_editor::oracle::{self, List, ListEditor, STRUCTURAL, USERS};
+use rustidocs_runtime::client::Client;
+use rustidocs_runtime::client::document::DocumentClient;
+use rustidocs_runtime::rng::Rng;
+use rustidocs_sheet::SheetDocument;
+use tokio::time::{sleep, timeout};
+
+use crate::world::{Computer, Stage, World};
+use crate::{desk, service, trace};
+
+/// Only one seed in this many has a spreadsheet, which keeps the daily run short.
+const SEED_INTERVAL: u64 = 4;
+const DOCUMENT: &str = "prices";
+/// The service calculates formulas on real threads, which a seed cannot repeat.
+const LIST: List = List::TableWithoutFormulas;
+const STEP: Duration = Duration::from_millis(250);
+const TIMEOUT: Duration = Duration::from_secs(40);
+
+pub(crate) struct SheetUser {
+    pub(crate) computer: Computer,
+    editor: RefCell<Option<ListEditor>>,
+    is_saved: Cell<bool>,
+}
+
+/// Returns the users of a seed.
+pub(crate) fn users(seed: u64, computer: impl Fn(usize) -> Computer) -> Vec<SheetUser> {
+    let user = |number| SheetUser { computer: computer(number), editor: None.into(), is_saved: false.into() };
+    (0..USERS).filter(|_| seed.is_multiple_of(SEED_INTERVAL)).map(user).collect()
+}
+
+/// Runs a user's desktop session until the simulation ends.
+pub(crate) async fn run(world: Rc<World>, number: usize) {
+    let Computer { name, host, .. } = &world.sheet_users[number].computer;
+    host.booted();
+    host.run(async {
+        if let Err(error) = edit(&world, number).await {
+            world.fault(format!("{name}: {error}"));
+        }
+    })
+    .await;
+}
+
+async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
+    while world.stage.get() < Stage::Load {
+        sleep(STEP).await;
+    }
+    let (user, mut random) = (&world.sheet_users[number], Rng::from_seed(world.seed + number as u64));
+    let mut session = desk::start_session(world, &user.computer.name, number)?;
+    let handle = session.open(DOCUMENT.parse()?, Kind::Sheet, true)?;
+    let mut own = Rng::from_seed(random.next_u64());
+    let editor =
+        ListEditor::new(LIST, number, SheetDocument::new(handle.client)?, move |bound| own.below(bound));
+    user.editor.replace(Some(editor));
+    loop {
+        sleep(STEP).await;
+        let (news, mut editor) = (session.take().document.unwrap_or_default(), user.editor.borrow_mut());
+        let editor = editor.as_mut().filter(|_| news.closed.is_none()).ok_or("the spreadsheet was closed")?;
+        editor.receive(&news.updates);
+        news.status.inspect(|it| user.is_saved.set(it.connection == Connection::Online && it.unsaved == 0));
+        if !editor.has_list() && number == 0 && news.ready {
+            editor.create_list();
+        } else if editor.has_list() && world.stage.get() == Stage::Load && random.below(3) == 0 {
+            editor.act(STRUCTURAL[random.below(STRUCTURAL.len() as u64) as usize]);
+            world.count("sheet commands");
+        }
+        editor.trace.drain(..).for_each(|line| trace::line(&user.computer.name, format_args!("{line}")));
+        for update in editor.outbox.drain(..) {
+            user.is_saved.set(false);
+            handle.edit(update.into())?;
+        }
+    }
+}
+
+/// Waits until every user has the stored workbook, and compares all copies with the oracle.
+pub(crate) async fn check(world: &World) -> Result<(), Box<dyn Error>> {
+    if world.sheet_users.is_empty() {
+        return Ok(());
+    }
+    let (client, id) = (Client::connect(service::cluster(world)).await?, DOCUMENT.parse()?);
+    let settled = async {
+        loop {
+            let content = DocumentClient::new(&client, &id).load().await.ok();
+            let stored =
+                content.and_then(|it| SheetDocument::of(load::merge(Kind::Sheet, it).ok()?.document).ok());
+            let has = |user: &SheetUser, stored: &SheetDocument| {
+                let is_equal = |it: &ListEditor| {
+                    it.has_list() && it.document.document().state_vector() == stored.document().state_vector()
+                };
+                user.is_saved.get() && user.editor.borrow().as_ref().is_some_and(is_equal)
+            };
+            match stored.filter(|stored| world.sheet_users.iter().all(|user| has(user, stored))) {
+                Some(stored) => return stored,
+                None => sleep(STEP).await,
+            }
+        }
+    };
+    let stored = timeout(TIMEOUT, settled).await.map_err(|_| "the copies of the spreadsheet still differ")?;
+    let borrowed = Vec::from_iter(world.sheet_users.iter().map(|user| user.editor.borrow()));
+    let editors = Vec::from_iter(borrowed.iter().filter_map(|editor| editor.as_ref()));
+    editors.iter().map(|it| &it.document).chain([&stored]).for_each(|it| oracle::check(it, &editors, false));
+    Ok(())
+}
