@@ -1,5 +1,7 @@
 //! Runs commands concurrently, and checks the result against the [intent oracle](crate::oracle).
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cases;
 
@@ -25,13 +27,13 @@ fn command_names() -> Vec<String> {
 }
 
 /// Returns one round for each seed.
-fn rounds() -> impl Iterator<Item = Round> {
+fn rounds_from(first_seed: u64) -> impl Iterator<Item = Round> {
     let states = [List::Plain, List::Table, List::Table].map(|list| {
         let mut creator = ListEditor::new(list, 0, SheetDocument::new(7).unwrap(), |_| 0);
         creator.create_list();
         (list, creator.document.document().snapshot().unwrap())
     });
-    (0..).map(move |seed| {
+    (first_seed..).map(move |seed| {
         let mut random = Rng::from_seed(seed);
         let ((list, state), shift) = (&states[random.below(3) as usize], random.below(USERS as u64) as usize);
         // The client id decides which of two concurrent writes wins.
@@ -93,7 +95,15 @@ impl Drop for Round {
 }
 
 fn play_all<'a>(pairs: impl Iterator<Item = [&'a str; 2]>) {
-    pairs.zip(rounds()).for_each(|(pair, round)| round.play(pair));
+    // A long run reports several failing seeds, not only the first.
+    let results =
+        pairs.zip(rounds_from(0)).map(|(pair, round)| catch_unwind(AssertUnwindSafe(|| round.play(pair))));
+    assert_eq!(results.filter(Result::is_err).take(10).count(), 0, "failed rounds");
+}
+
+#[test]
+fn running_total_in_a_deleted_row_causes_no_move_conflict() {
+    rounds_from(1140).next().unwrap().play(["choices", "move"]);
 }
 
 #[test]
@@ -111,7 +121,7 @@ fn every_command_can_run_concurrently_with_the_others() {
 
 #[test]
 fn several_commands_of_three_offline_users_keep_records_and_totals() {
-    for mut round in rounds().take(cases(20, 10_000)) {
+    for mut round in rounds_from(0).take(cases(20, 10_000)) {
         round.is_conflict_free = false;
         for _ in 0..2 {
             for _ in 0..8 {

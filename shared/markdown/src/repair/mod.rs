@@ -77,6 +77,9 @@ pub fn repair(
         if number > 0 && matches!(cause, Cause::Undo { .. }) {
             repair.first_number(&Line::of(text, number - 1), &line);
         }
+        if number + 1 < text.lines() {
+            repair.swallowed_item(&line, &Line::of(text, number + 1));
+        }
         let is_row_above =
             |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::of(text, it).text));
         if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
@@ -231,6 +234,19 @@ impl Repair<'_> {
         }
     }
 
+    /// Ends our text with a blank line if another user's block has turned it into a paragraph above a list.
+    /// Only an item numbered 1 can interrupt a paragraph.
+    fn swallowed_item(&mut self, line: &Line, below: &Line) {
+        if !["", "1"].contains(&Prefix::of(&below.text).digits())
+            && !line.text.trim().is_empty()
+            && line_mark(&line.text, 0..line.text.len()).is_empty()
+            && self.collides(line.start, false)
+            && self.is_own(line.start)
+        {
+            self.splices.push((line.end..line.end, "\n".into()));
+        }
+    }
+
     /// Repairs `- [xx]`.
     fn checkbox(&mut self, line: &Line) {
         let prefix = Prefix::of(&line.text);
@@ -344,6 +360,13 @@ impl Repair<'_> {
             } else {
                 second
             });
+        }
+        // Inside a longer code span, the delimiters of another format would show.
+        for (code, inner) in [(first, second), (second, first)] {
+            let is_inside = code.mark == "`" && inner.mark != FENCE && inner.closer.end < code.closer.start;
+            if is_inside && openers.is_some_and(|at| self.collides(at, false)) {
+                return self.remove(inner);
+            }
         }
         let can_cross = match (first.mark, second.mark) {
             ("*", "**") | ("**", "*") => seam.is_some(),

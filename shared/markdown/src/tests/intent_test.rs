@@ -391,6 +391,13 @@ fn colliding_markup_is_repaired_and_deliberate_markup_is_not() {
         ("a b c", vec![over(0, 3, "bold", ""), over(2, 5, "link", "")], "**a** [b c](https://)"),
         ("a b c", vec![over(0, 3, "code", ""), over(2, 5, "bold", "")], "`a b` **c**"),
         ("a b c", vec![over(0, 3, "link", ""), over(2, 5, "link", "")], "[a b](https://) [c](https://)"),
+        ("a b", vec![over(0, 1, "italic", ""), over(0, 3, "code", "")], "`a b`"),
+        ("a b", vec![over(0, 3, "code", ""), over(0, 1, "link", "")], "`a b`"),
+        (
+            "1. a\n2. b",
+            vec![vec![at(4, "table", "")], vec![at(4, "", "c")]],
+            "1. a\n\n|  |  |  |\n| --- | --- | --- |\n|  |  |  |\n\nc\n\n2. b",
+        ),
         (".", vec![vec![at(0, "", "**a**")]; 2], "**a****a**."),
         ("## 1. Intro", vec![vec![at(6, "heading3", "")], vec![]], "### 1. Intro"),
         ("## Intro", vec![vec![at(3, "", "1. ")], vec![]], "## 1. Intro"),

@@ -194,7 +194,13 @@ impl SheetDocument {
         reference: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
     ) -> PlannedRanges<'a> {
         let formulas = self.workbook.sheets().iter().flat_map(|home| {
-            home.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_))).map(move |(key, _)| (home, key))
+            // The running total of a deleted row keeps its pattern wherever the other rows move.
+            let is_dormant = move |key, cell| {
+                axis == Axis::Row && home.position(key).is_none() && has_relative_anchors(cell)
+            };
+            home.cells()
+                .filter(move |(key, cell)| matches!(cell, Cell::Formula(_)) && !is_dormant(*key, cell))
+                .map(move |(key, _)| (home, key))
         });
         let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
         let names = names.filter_map(|(name, shown)| {

@@ -159,6 +159,7 @@ class Repair {
       this.blockMarkers(line)
       this.checkbox(line)
       if (line.number > 1 && this.undone !== null) this.firstNumber(line)
+      if (line.number < this.doc.lines) this.swallowedItem(line)
       if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.alignments(line)
     }
     this.formats(lines.flatMap(line => this.pairs(line)))
@@ -206,6 +207,13 @@ class Repair {
     if (this.splices.some(splice => splice.from <= from && from < splice.to)) return
     if (this.history.author(from - 1) !== this.history.author(from))
       this.splices.push({ from, to: from + digits.length, insert: '1' })
+  }
+
+  /** Ends our text with a blank line if another user's block has turned it into a paragraph above a numbered item. */
+  private swallowedItem({ from, to, text, number }: Line): void {
+    const digits = prefixOf(this.doc.line(number + 1).text).marker.slice(0, -2)
+    if (['', '1'].includes(digits) || text.trim() === '' || markerAt(text.trimStart(), 0) !== '') return
+    if (this.collides(from, false) && this.history.isOwn(from)) this.splices.push({ from: to, to, insert: '\n' })
   }
 
   /** Repairs `- [xx]`. */
@@ -283,6 +291,18 @@ class Repair {
     const [seam, isSame] = [openers ?? closers ?? meet(second.closer, first.closer), first.mark === second.mark]
     if (isSame && seam && this.collides(seam, true)) {
       this.remove(openers && first.closer.to < second.closer.from ? first : second)
+      return
+    }
+    // Inside a longer code span, the delimiters of another format would show.
+    const [code, inner] = first.closer.from > second.closer.from ? [first, second] : [second, first]
+    if (
+      code.mark === '`' &&
+      inner.mark !== FENCE &&
+      inner.closer.to < code.closer.from &&
+      openers &&
+      this.collides(openers, false)
+    ) {
+      this.remove(inner)
       return
     }
     const canCross = first.mark + second.mark === '***' ? seam : isSame && /^[*~]/.test(first.mark)
